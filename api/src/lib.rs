@@ -29,6 +29,7 @@ mod cors;
 mod cursor;
 mod fair_queue;
 mod feed;
+pub mod file_store;
 mod fingerprint;
 mod front;
 mod header_names;

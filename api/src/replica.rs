@@ -12,6 +12,8 @@ use quorate_state_machine::{
 };
 use tokio::sync::{broadcast, watch};
 
+use crate::file_store::SharedFileStore;
+
 pub type SharedReplica = Arc<dyn Replica>;
 
 pub trait Replica: Send + Sync + 'static {
@@ -73,6 +75,11 @@ pub trait Replica: Send + Sync + 'static {
 
     /// A piece of a state that is held, counted from 1. `NotFound`: it is not held any more, or has no such piece.
     fn read_backup<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>>;
+
+    /// Where the bytes of files lie. By default there is no such place, and no file can be uploaded.
+    fn files(&self) -> Option<SharedFileStore> {
+        None
+    }
 
     /// Tells all other nodes something that is worth nothing a minute later: it is not stored, and may be lost.
     fn whisper(&self, _news: Bytes) {}

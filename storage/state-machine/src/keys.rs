@@ -9,6 +9,7 @@ use crate::audit::{AuditRow, AuditorsRow};
 use crate::bans::BanRow;
 use crate::blocks::{BlockedRow, ShunnedRow};
 use crate::codec::Kind;
+use crate::contents::{ContentRow, Digest, KeptRow};
 use crate::direct::DirectRow;
 use crate::identities::{IdentityRow, UserIdentityRow};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
@@ -237,6 +238,11 @@ keys! {
     /// A user who has reported the message.
     Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, WithMessage;
 
+    /// Bytes that files have.
+    Content { digest: Digest } = 0x70, ContentRow = 140, ByItself;
+    /// The same, by the change with which they became kept.
+    Kept { since: Revision } = 0x71, KeptRow = 141, ByItself;
+
     /// What was decided under an idempotency key. The caller is a user, or root.
     Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, ByItself;
     /// The queue in which dedup records expire.
@@ -397,15 +403,21 @@ impl Part<'_> for u32 {
     }
 }
 
-impl Part<'_> for TokenHash {
-    fn write(&self, writer: &mut Writer) {
-        writer.bytes(&self.0);
-    }
+macro_rules! arrays {
+    ($($id:ident),*) => {$(
+        impl Part<'_> for $id {
+            fn write(&self, writer: &mut Writer) {
+                writer.bytes(&self.0);
+            }
 
-    fn read(reader: &mut Reader<'_>) -> Option<Self> {
-        reader.take().map(TokenHash)
-    }
+            fn read(reader: &mut Reader<'_>) -> Option<Self> {
+                reader.take().map($id)
+            }
+        }
+    )*};
 }
+
+arrays!(TokenHash, Digest);
 
 impl<'a> Part<'a> for &'a str {
     fn write(&self, writer: &mut Writer) {

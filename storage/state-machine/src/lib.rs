@@ -14,6 +14,7 @@ pub mod bans;
 pub mod blocks;
 pub mod codec;
 pub mod command;
+pub mod contents;
 pub mod direct;
 pub mod directory;
 pub mod edits;

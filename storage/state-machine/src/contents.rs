@@ -1,0 +1,91 @@
+//! Which bytes the nodes must keep beside the log. A content is kept once, however many files have it.
+
+use std::fmt;
+use std::str::FromStr;
+
+use bincode::{Decode, Encode};
+
+use crate::ids::{Revision, SpaceId};
+use crate::keys::{Group, Place, at};
+use crate::read::Reader;
+use crate::rejection::Fatal;
+use crate::rows::Row;
+use crate::view::View;
+
+/// SHA-256 of a content. Written in lower-case hex.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct Digest(pub [u8; 32]);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Content {
+    pub digest: Digest,
+    pub bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ContentRow {
+    /// The change with which it became kept.
+    since: Revision,
+    /// How many files have it.
+    files: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct KeptRow {
+    content: Content,
+}
+
+/// Whether a file has this content.
+pub fn is_kept<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
+    Ok(Reader { view, space }.row(at::Content { digest })?.is_some())
+}
+
+/// The contents that are kept now and became so after the revision: each once, oldest first. No two share a revision.
+pub fn after<V: View + ?Sized>(
+    view: &V,
+    space: SpaceId,
+    after: Revision,
+    limit: usize,
+) -> Result<Vec<(Revision, Content)>, Fatal> {
+    let since = Revision(after.0.saturating_add(1));
+    let end = Group::all::<at::Kept>().range(space).end;
+    let rows = view.scan(&at::Kept { since }.encode(space), &end, false, limit)?;
+    rows.iter()
+        .map(|(key, value)| Ok((at::Kept::decode(key)?.since, KeptRow::from_bytes(value)?.content)))
+        .collect()
+}
+
+impl fmt::Display for Digest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+    }
+}
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[error("not 64 lower-case hex digits")]
+pub struct InvalidDigest;
+
+impl FromStr for Digest {
+    type Err = InvalidDigest;
+
+    fn from_str(text: &str) -> Result<Self, InvalidDigest> {
+        from_hex(text).map(Self).ok_or(InvalidDigest)
+    }
+}
+
+/// Only lower case, so that a value has one spelling.
+pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
+    let digit = |letter: u8| match letter {
+        b'0'..=b'9' => Some(letter - b'0'),
+        b'a'..=b'f' => Some(letter - b'a' + 10),
+        _ => None,
+    };
+    if text.len() != 2 * N {
+        return None;
+    }
+    let mut bytes = [0; N];
+    for (byte, pair) in bytes.iter_mut().zip(text.as_bytes().chunks(2)) {
+        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
+    }
+    Some(bytes)
+}
