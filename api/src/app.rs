@@ -10,6 +10,7 @@ use crate::audit::Notes;
 use crate::budget::Budget;
 use crate::config::{ApiConfig, Limits};
 use crate::feed::tails::Tails;
+use crate::files::Files;
 use crate::inbox::index::Inbox;
 use crate::issuers::Issuers;
 use crate::kept::KeptMessages;
@@ -31,6 +32,7 @@ pub(crate) struct App {
     pub(crate) places: Places,
     pub(crate) bodies: Budget,
     pub(crate) answers: Budget,
+    pub(crate) files: Files,
     pub(crate) sign_ins: SignIns,
     pub(crate) issuers: Issuers,
     pub(crate) tails: Arc<Tails>,
@@ -59,6 +61,7 @@ impl App {
             places: Places::new(&limits, &metrics),
             bodies: Budget::of_bodies(&limits, &metrics),
             answers: Budget::of_answers(&limits, &metrics),
+            files: Files::new(&limits),
             sign_ins: SignIns::new(accounts.trusted_proxies.clone()),
             issuers: Issuers::new(accounts.issuers.clone()),
             tails: Tails::new(&metrics),

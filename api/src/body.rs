@@ -1,6 +1,7 @@
 //! A request's body: bounded in bytes, in time, in its pace, and together with all others that this
 //! node holds.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -19,6 +20,13 @@ use crate::problem::{Kind, Problem};
 pub(crate) struct Received {
     pub(crate) bytes: Bytes,
     pub(crate) share: Share,
+}
+
+/// Among the extensions of a request whose handler reads the body itself. The front sees to what is left of it.
+#[derive(Clone)]
+pub(crate) struct Streamed {
+    pub(crate) body: Arc<tokio::sync::Mutex<Body>>,
+    pub(crate) declared_bytes: Option<u64>,
 }
 
 /// Reads the whole body. Its share of the budget grows with what has arrived, not with what was
@@ -139,4 +147,12 @@ pub(crate) async fn drain(mut body: Body, declared_bytes: Option<u64>, expects_c
     };
     // Cut short, the connection is closed after the answer.
     let _ = tokio::time::timeout(DRAIN_TIME_MAX, drained).await;
+}
+
+/// The same for a refused upload, which may be too long to wait for: the answer goes out meanwhile.
+pub(crate) fn drain_aside(mut body: Body, expects_continue: bool) {
+    if !expects_continue {
+        let drained = async move { while let Some(Ok(_)) = body.frame().await {} };
+        tokio::spawn(tokio::time::timeout(DRAIN_TIME_MAX, drained));
+    }
 }

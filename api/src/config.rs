@@ -50,6 +50,14 @@ pub struct Limits {
     /// Bytes of all answers that this node holds until they are written. An answer to a read that
     /// does not fit becomes 429 `overloaded`: a page has up to 32 MiB, and a reader all his time.
     pub answers_bytes_max: usize,
+    /// Uploads under way, a quarter of them of one user. One more gets 429 `overloaded`.
+    pub uploads_max: usize,
+    /// The same of downloads. Each holds a piece of its file in memory.
+    pub downloads_max: usize,
+    /// An upload, in bytes; more gets 413.
+    pub file_bytes_max: u64,
+    /// All files of one user, in bytes; an upload that does not fit gets 409. 0: no limit. root is not limited.
+    pub file_quota_bytes: u64,
     /// Requests a second that a user may make in the long run, and at once; 0: as many as he
     /// likes. Beyond it he gets 429 `rate_limited`. root is not limited.
     pub user_requests_per_s: u32,
@@ -92,6 +100,11 @@ pub struct Limits {
 /// by default. A peer that takes a byte now and then would else hold an answer for ever.
 pub const WRITTEN_BYTES_MIN: usize = 30 << 10;
 
+/// The default of [`Limits::file_bytes_max`].
+pub const FILE_BYTES_MAX: u64 = 100 << 20;
+/// The default of [`Limits::file_quota_bytes`].
+pub const FILE_QUOTA_BYTES: u64 = 10 << 30;
+
 impl Default for Limits {
     fn default() -> Self {
         Self {
@@ -106,6 +119,10 @@ impl Default for Limits {
             bodies_max: 16_000,
             bodies_bytes_max: 256 << 20,
             answers_bytes_max: 256 << 20,
+            uploads_max: 128,
+            downloads_max: 1024,
+            file_bytes_max: FILE_BYTES_MAX,
+            file_quota_bytes: FILE_QUOTA_BYTES,
             user_requests_per_s: 0,
             user_requests_burst: 0,
             header_bytes_max: 32 << 10,

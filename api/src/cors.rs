@@ -17,7 +17,10 @@ use crate::header_names::{IDEMPOTENCY_REPLAYED, X_LEADER, X_LEVEL, X_NODE, X_POS
 const REMEMBERED: Duration = Duration::from_secs(7200);
 
 /// What pages may read of an answer beside its body.
-const EXPOSED: [HeaderName; 13] = [
+const EXPOSED: [HeaderName; 16] = [
+    header::ACCEPT_RANGES,
+    header::CONTENT_DISPOSITION,
+    header::CONTENT_RANGE,
     header::ETAG,
     header::LINK,
     header::LOCATION,

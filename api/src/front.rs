@@ -23,8 +23,8 @@ pub(crate) use noted::Noted;
 pub(crate) use user_rate::check as check_rate;
 
 use crate::app::App;
-use crate::body::{self, Received};
-use crate::operation::{Operation, Rule};
+use crate::body::{self, Received, Streamed};
+use crate::operation::{BodyRule, Operation, Rule};
 use crate::places::Class;
 use crate::problem::Problem;
 use crate::request::Call;
@@ -59,7 +59,10 @@ where
         }
         Ok(Ok(response)) => response,
         Ok(Err(problem)) => {
-            body::drain(body, attended.declared_bytes, attended.expects_continue).await;
+            match rule {
+                Rule::Write(BodyRule::Streamed) => body::drain_aside(body, attended.expects_continue),
+                _ => body::drain(body, attended.declared_bytes, attended.expects_continue).await,
+            }
             problem.into_response(&request_id)
         }
         Err(_panic) => {
@@ -83,7 +86,7 @@ async fn admit<F, Fut>(
     app: &Arc<App>,
     operation: Arc<Operation>,
     attended: &Attended,
-    parts: Parts,
+    mut parts: Parts,
     body: &mut Body,
     handler: F,
 ) -> Result<Response, Problem>
@@ -97,6 +100,7 @@ where
         .map_or(Ok(()), |verdict| user_rate::keep_to(app, verdict))?;
     let class = Class::of(attended.route, attended.rule);
     class.map_or(Ok(()), |class| app.places.look(class))?;
+    let mut lent = None;
     let Received { bytes, share: _share } = match attended.rule {
         Rule::Probe => Received::default(),
         Rule::Read => {
@@ -104,6 +108,15 @@ where
                 // Nobody reads it, and what has come of it would stay in memory until the answer.
                 *body = Body::empty();
             }
+            Received::default()
+        }
+        Rule::Write(BodyRule::Streamed) => {
+            let body = Arc::new(tokio::sync::Mutex::new(std::mem::take(body)));
+            lent = Some(Arc::clone(&body));
+            parts.extensions.insert(Streamed {
+                body,
+                declared_bytes: attended.declared_bytes,
+            });
             Received::default()
         }
         Rule::Write(rule) => {
@@ -121,5 +134,9 @@ where
         request_id: attended.request_id(),
         place: Mutex::new(place),
     };
-    handler(call).await
+    let answered = handler(call).await;
+    if let Some(rest) = lent.and_then(Arc::into_inner) {
+        *body = rest.into_inner();
+    }
+    answered
 }

@@ -154,7 +154,7 @@ pub(crate) fn no_conditions(headers: &HeaderMap) -> Result<(), Problem> {
     for name in [&header::IF_MATCH, &header::IF_NONE_MATCH, &IF_LOCK] {
         if headers.contains_key(name) {
             return Err(Problem::bad_request(format!(
-                "the header {name} has no meaning here: the cluster's nodes have no revision, and no lock guards them"
+                "the header {name} has no meaning here: nothing here has a revision, and no lock guards it"
             )));
         }
     }

@@ -30,6 +30,7 @@ mod cursor;
 mod fair_queue;
 mod feed;
 pub mod file_store;
+mod files;
 mod fingerprint;
 mod front;
 mod header_names;

@@ -8,9 +8,9 @@ use quorate_client::wire;
 use quorate_state_machine::{Fatal, Mentions, Message, MessageRef, PageSink, Seq, StoredPage};
 use serde::Serialize;
 
-use crate::json;
 use crate::kept::KeptMessages;
 use crate::time::{Rfc3339, format_ms};
+use crate::{files, json};
 
 /// What a page's buffer grows by at most before there is anything to write: one of the longest messages grows again.
 const PAGE_BYTES_AHEAD_MAX: usize = 64 << 10;
@@ -36,6 +36,7 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
         thread,
         mentions,
         count,
+        files,
     } = *message;
     out.extend_from_slice(b"{\"room\":");
     string(out, room);
@@ -72,6 +73,10 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     if let Some(mentions) = shown_mentions(mentions) {
         out.extend_from_slice(b",\"mentions\":");
         plain(out, &mentions);
+    }
+    if !files.is_empty() {
+        out.extend_from_slice(b",\"files\":");
+        plain(out, &files::of_message(files));
     }
     if count > 0 {
         out.extend_from_slice(b",\"count\":");
@@ -234,6 +239,7 @@ pub(crate) fn message(message: Message) -> wire::Message {
         reply_to: message.reply_to.map(|seq| seq.0),
         thread: message.thread.0.map(|seq| seq.0),
         mentions: shown_mentions(message.mentions.0.as_deref()),
+        files: files::of_message(&message.files.0),
         count: message.count.0,
         edited_at: message.edited_at_ms.map(format_ms),
         redacted_at: message.redacted_at_ms.map(format_ms),
@@ -271,6 +277,7 @@ mod tests {
             sender_id: Since(Some(UserId(9))),
             thread: Since(None),
             mentions: Since(None),
+            files: Since(Vec::new()),
             count: Since(0),
         }
     }

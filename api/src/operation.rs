@@ -36,6 +36,8 @@ pub(crate) enum BodyRule {
     OptionalJson,
     /// RFC 7396, under its own media type or as plain JSON.
     MergePatch,
+    /// Of any type and size; the handler reads it as it comes.
+    Streamed,
 }
 
 #[derive(Clone)]
@@ -166,6 +168,8 @@ pub(crate) enum Content {
     Text(&'static str),
     /// Of no type that a node knows.
     Bytes,
+    /// Of whatever type was uploaded.
+    File,
     /// Server-Sent Events. The type has a field for each.
     Events(SchemaOf),
     /// Frames of JSON in both directions.
@@ -352,6 +356,16 @@ impl Operation {
         self.with_body(BodyRule::MergePatch, schema_of::<T>)
     }
 
+    /// An upload. It takes no conditions and is not redirected: either would be told only after the last byte.
+    pub(crate) fn streamed(mut self) -> Self {
+        self.rule = Rule::Write(BodyRule::Streamed);
+        self.headers
+            .retain(|name| ![header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK].contains(name));
+        self.errors
+            .retain(|kind| !matches!(kind, Kind::Refused(Code::PreconditionFailed | Code::LockLost)));
+        self.without_redirect()
+    }
+
     fn with_body(mut self, rule: BodyRule, schema: SchemaOf) -> Self {
         self.rule = Rule::Write(rule);
         self.body = Some(schema);
@@ -446,6 +460,16 @@ impl Operation {
     /// Bytes, with their digest.
     pub(crate) fn bytes(self) -> Self {
         self.answer(200, Content::Bytes, &[X_SHA256])
+    }
+
+    /// A file, a range of it, or that it is unchanged.
+    pub(crate) fn file(mut self) -> Self {
+        self.headers
+            .extend([header::RANGE, header::IF_RANGE, header::IF_NONE_MATCH]);
+        self.errors(&[Kind::RangeNotSatisfiable])
+            .answer(200, Content::File, &[header::ETAG])
+            .answer(206, Content::File, &[header::ETAG, header::CONTENT_RANGE])
+            .answer(304, Content::Nothing, &[header::ETAG])
     }
 
     /// JSON whose form is another document's to say.

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::config::Limits;
 use crate::metrics::{Gauged, Metrics};
-use crate::operation::Rule;
+use crate::operation::{BodyRule, Rule};
 use crate::problem::{Kind, Problem};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,6 +28,9 @@ pub(crate) enum Class {
     /// A body that did not come with its head. Apart from writes, so that bodies which drip in keep
     /// out only their like.
     Body,
+    /// Files on their way, which may take hours.
+    Upload,
+    Download,
 }
 
 impl Class {
@@ -37,6 +40,7 @@ impl Class {
             Rule::Probe => None,
             _ if ["/v1/cluster", "/v1/backup"].iter().any(|own| is_below(route, own)) => Some(Self::Admin),
             Rule::Read => Some(Self::Read),
+            Rule::Write(BodyRule::Streamed) => Some(Self::Upload),
             Rule::Write(_) => Some(Self::Write),
         }
     }
@@ -51,6 +55,8 @@ impl Class {
             Self::Stream => "streams",
             Self::Socket => "sockets",
             Self::Body => "bodies",
+            Self::Upload => "uploads",
+            Self::Download => "downloads",
         }
     }
 
@@ -64,10 +70,12 @@ impl Class {
             Self::Stream => "open streams",
             Self::Socket => "open sockets",
             Self::Body => "bodies arriving",
+            Self::Upload => "uploads under way",
+            Self::Download => "downloads under way",
         }
     }
 
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 9] = [
         Self::Read,
         Self::Write,
         Self::Admin,
@@ -75,6 +83,8 @@ impl Class {
         Self::Stream,
         Self::Socket,
         Self::Body,
+        Self::Upload,
+        Self::Download,
     ];
 }
 
@@ -114,6 +124,8 @@ impl Places {
                 Class::Stream => limits.streams_max,
                 Class::Socket => limits.sockets_max,
                 Class::Body => limits.bodies_max,
+                Class::Upload => limits.uploads_max,
+                Class::Download => limits.downloads_max,
             };
             Seats {
                 free: Arc::new(Semaphore::new(places)),

@@ -23,6 +23,8 @@ pub(crate) enum Kind {
     BodyTimeout,
     /// What apply or query refused.
     Refused(Code),
+    /// 416: the range begins behind the end of the file.
+    RangeNotSatisfiable,
     Overloaded,
     NoLeader,
     NotReady,
@@ -35,7 +37,7 @@ pub(crate) enum Kind {
 
 impl Kind {
     /// All of them, in the same order.
-    pub(crate) const ALL: [Kind; 29] = [
+    pub(crate) const ALL: [Kind; 30] = [
         Kind::NoRoute,
         Kind::MethodNotAllowed,
         Kind::UnsupportedMediaType,
@@ -58,6 +60,7 @@ impl Kind {
         Kind::Refused(Code::TooLarge),
         Kind::Refused(Code::RateLimited),
         Kind::Refused(Code::PositionExpired),
+        Kind::RangeNotSatisfiable,
         Kind::Overloaded,
         Kind::NoLeader,
         Kind::NotReady,
@@ -98,6 +101,12 @@ impl Kind {
                 "bad_request",
                 "The body did not arrive in time",
                 true,
+            ),
+            Kind::RangeNotSatisfiable => (
+                S::RANGE_NOT_SATISFIABLE,
+                "range_not_satisfiable",
+                "Range not satisfiable",
+                false,
             ),
             Kind::Overloaded => (S::TOO_MANY_REQUESTS, "overloaded", "Overloaded", true),
             Kind::NoLeader => (S::SERVICE_UNAVAILABLE, "no_leader", "No leader", true),

@@ -325,6 +325,14 @@ impl ReadIntent {
         self.caller.clone()
     }
 
+    /// The node asks as root, because something else than a header says who the caller is.
+    pub(crate) fn of_the_node(self) -> Self {
+        Self {
+            caller: Ok(Caller::Root),
+            ..self
+        }
+    }
+
     /// Also wait for this position (a stream's); the later of two counts.
     pub(crate) fn wait_for(&mut self, position: Position) {
         let later = match self.options.min_position {

@@ -4,7 +4,7 @@
 use quorate_client::wire;
 use quorate_state_machine::apply::{Sent, SentBatch};
 use quorate_state_machine::codec::Since;
-use quorate_state_machine::{Mentions, NewMessage, SendMessages, Seq, fields};
+use quorate_state_machine::{FileId, Mentions, NewMessage, SendMessages, Seq, fields, files};
 
 use crate::checks;
 use crate::problem::Problem;
@@ -91,6 +91,7 @@ fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
         sent_at,
         thread,
         mentions,
+        files,
         ..
     } = message;
     checks::optional(client_id.as_deref(), fields::client_id)?;
@@ -101,6 +102,12 @@ fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
     reply_to.map_or(Ok(()), checks::reply_to)?;
     let mentions = mentions.map_or(Mentions::Nobody, self::mentions);
     mentions.check(thread.is_some()).map_err(Problem::refused)?;
+    let files: Vec<FileId> = files
+        .iter()
+        .map(|id| id.parse())
+        .collect::<Result<_, _>>()
+        .map_err(Problem::refused)?;
+    files::check_list(&files).map_err(Problem::refused)?;
     Ok(NewMessage {
         text,
         client_id,
@@ -111,6 +118,7 @@ fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
         sent_at_ms: sent_at.as_deref().map(sent_at_ms).transpose()?,
         thread: Since(thread.map(Seq)),
         mentions: Since(mentions),
+        files: Since(files),
     })
 }
 

@@ -42,6 +42,8 @@ for name, strategy in {
     "quorate-password": text(128, least=1),
     "quorate-owner": label(128, least=1),
     "quorate-device": label(128, least=1),
+    "quorate-file-name": st.sampled_from(["a.txt", "茶 1.png"]),
+    "quorate-link": st.just("1.1.AAAA"),
     "quorate-email": st.sampled_from(["ann@example.org", "a@b", "a+b@c.d"]),
     "quorate-time": times,
     "quorate-client-url": ports.map(lambda port: f"http://127.0.0.1:{port}"),

@@ -86,6 +86,10 @@ pub struct Config {
     pub user_rate_limit: u32,
     /// And at once; 0: as many as in a second.
     pub user_rate_burst: u32,
+    /// The largest upload, in bytes.
+    pub file_bytes_max: u64,
+    /// Bytes of all files of one user; 0: no limit.
+    pub file_quota: u64,
     /// The highest cluster version that this node admits to support: lower than the build's for tests that
     /// play an older build.
     pub cluster_version_max: u32,
@@ -272,6 +276,9 @@ impl Config {
                 refuse!("{name}: {value} is more than {USER_RATE_MAX}");
             }
         }
+        if self.file_bytes_max == 0 {
+            refuse!("file-bytes-max: it is zero");
+        }
         if self.user_rate_burst > 0 && self.user_rate_limit == 0 {
             refuse!("user-rate-burst: it means nothing without user-rate-limit");
         }
@@ -432,6 +439,8 @@ mod tests {
             verify_interval_s: VERIFY_INTERVAL_S,
             user_rate_limit: 0,
             user_rate_burst: 0,
+            file_bytes_max: 100 << 20,
+            file_quota: 0,
             cluster_version_max: VERSION_MAX,
             heartbeat_interval_ms: HEARTBEAT_INTERVAL_MS,
             election_timeout_min_ms: ELECTION_TIMEOUT_MIN_MS,
@@ -506,6 +515,7 @@ mod tests {
             (|c| c.block_cache_bytes = (1 << 40) + 1, "block-cache-bytes"),
             (|c| c.user_rate_limit = 1_000_001, "user-rate-limit"),
             (|c| c.user_rate_burst = 1, "user-rate-burst"),
+            (|c| c.file_bytes_max = 0, "file-bytes-max"),
             (|c| c.cluster_version_max = 0, "cluster-version-max"),
             (|c| c.cluster_version_max = VERSION_MAX + 1, "cluster-version-max"),
             (|c| c.peer_addr = c.client_addr, "the same"),

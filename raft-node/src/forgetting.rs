@@ -1,5 +1,6 @@
 //! What the leader takes out of rooms by itself: messages that a room does not keep, and everything of one person that was
-//! asked to be redacted. All of it is commands, so that all nodes do the same, and a new leader goes on.
+//! asked to be redacted. Also files that nothing names any more. All of it is commands, so that all nodes do the same, and a
+//! new leader goes on.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +8,9 @@ use std::time::Duration;
 use futures::StreamExt;
 use quorate_state_machine::apply::{Response, Swept};
 use quorate_state_machine::purges::{Task, next_task};
-use quorate_state_machine::{AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, TrimRoom, retention};
+use quorate_state_machine::{
+    AdvanceRedactions, Command, RedactMessage, RoomId, SpaceId, SweepFiles, TrimRoom, files, retention,
+};
 use quorate_storage::aside_if;
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
@@ -39,6 +42,7 @@ pub(crate) async fn forget_what_is_to_go<S: StateStore>(core: Arc<NodeCore<S>>) 
         while core.redact_next().await {}
         if trimmed.elapsed() >= TRIM_EVERY {
             core.trim_rooms().await;
+            core.sweep_files().await;
             trimmed = Instant::now();
         }
     }
@@ -107,6 +111,17 @@ impl<S: StateStore> NodeCore<S> {
                 None => return,
             }
         }
+    }
+
+    async fn sweep_files(&self) {
+        let now_ms = self.applied.borrow().reckoned_ms();
+        let look = || self.state.read(|view| files::is_sweep_due(view, SpaceId::MAIN, now_ms));
+        match aside_if(true, look) {
+            Ok(true) => {}
+            Ok(false) => return,
+            Err(error) => return (self.on_fatal)(error.to_string()),
+        }
+        while let Some(Ok(Response::Swept(Swept { more: true }))) = self.do_itself(SweepFiles.into()).await {}
     }
 
     /// None: no majority has confirmed it, or this node leads no more.

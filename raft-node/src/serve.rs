@@ -146,6 +146,8 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
         limits: Limits {
             user_requests_per_s: config.user_rate_limit,
             user_requests_burst: config.user_rate_burst,
+            file_bytes_max: config.file_bytes_max,
+            file_quota_bytes: config.file_quota,
             ..Limits::default()
         },
         accounts: config.accounts.clone(),

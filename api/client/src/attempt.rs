@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
 use reqwest::StatusCode;
-use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, RETRY_AFTER};
+use reqwest::header::{CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, RETRY_AFTER};
 
 use crate::client::Client;
 use crate::error::Error;
@@ -114,6 +114,12 @@ impl Client {
         Ok(self.perform(request, Take::Whole).await?.body)
     }
 
+    /// The same, with the URL of the node that has answered.
+    pub(crate) async fn execute_with_node(&self, request: &Request) -> Result<(String, Bytes), Error> {
+        let opened = self.perform(request, Take::Whole).await?;
+        Ok((opened.response.url().origin().ascii_serialization(), opened.body))
+    }
+
     /// Performs the request until a node begins to answer it well.
     pub(crate) async fn open(&self, request: &Request) -> Result<Opened, Error> {
         self.perform(request, Take::Headers).await
@@ -122,7 +128,7 @@ impl Client {
     async fn perform(&self, request: &Request, take: Take) -> Result<Opened, Error> {
         let within = self.options.deadline + request.wait;
         let begun = Instant::now();
-        let deadline = begun + within;
+        let mut deadline = begun + within;
         let mut full_since = None;
         let mut uncertain = false;
         let mut throttles = 0;
@@ -153,6 +159,10 @@ impl Client {
                 }
                 Verdict::Again(again) => again,
             };
+            if let Some(upload) = &request.upload {
+                deadline += upload.free_time(now);
+                again.uncertain &= upload.was_whole();
+            }
             again.detail = format!("{}: {}", choice.url, again.detail);
             again.cut_short &= budget < usual;
             tracing::debug!(path = request.path, detail = again.detail, "attempt failed");
@@ -210,6 +220,14 @@ impl Client {
         if let Some((media_type, body)) = &request.body {
             builder = builder.header(CONTENT_TYPE, *media_type).body(body.clone());
         }
+        if let Some(uploading) = &request.upload {
+            let body = match Box::pin(uploading.body()).await {
+                Ok(body) => body,
+                Err(error) if uncertain => return Verdict::Again(Again::lost(error.to_string(), true)),
+                Err(error) => return Verdict::Final(error),
+            };
+            builder = builder.header(CONTENT_LENGTH, uploading.upload.bytes()).body(body);
+        }
         let exchange = async {
             let mut response = match builder.send().await {
                 Ok(response) => response,
@@ -236,18 +254,18 @@ impl Client {
                 Err(detail) => Verdict::Again(Again::lost(detail, true)),
             }
         };
-        let probes = match request.wait.is_zero() {
+        // An upload may fill the line, so that quick probes would fail.
+        let probes = match request.wait.is_zero() && request.upload.is_none() {
             true => &WHILE_IT_WORKS,
             false => &WHILE_IT_WAITS,
         };
         tokio::select! {
-            answered = tokio::time::timeout(budget, exchange) => match answered {
-                Ok(verdict) => verdict,
-                Err(_) => Verdict::Again(Again {
-                    cut_short: true,
-                    ..Again::lost(format!("no answer within {} ms", budget.as_millis()), true)
-                }),
-            },
+            biased;
+            verdict = exchange => verdict,
+            () = request.overdue(budget) => Verdict::Again(Again {
+                cut_short: true,
+                ..Again::lost(format!("no answer within {} ms", budget.as_millis()), true)
+            }),
             detail = self.unable(url, probes) => Verdict::Again(Again::lost(detail, true)),
         }
     }

@@ -4,6 +4,7 @@
 mod backup;
 mod cluster;
 mod edits;
+mod files;
 mod identities;
 mod inbox;
 mod locks;
@@ -31,6 +32,7 @@ use serde::de::DeserializeOwned;
 pub use self::backup::*;
 pub use self::cluster::*;
 pub use self::edits::*;
+pub use self::files::*;
 pub use self::identities::*;
 pub use self::inbox::*;
 pub use self::locks::*;

@@ -15,6 +15,7 @@
 mod attempt;
 mod calls;
 mod client;
+mod download;
 mod error;
 mod lock;
 mod node_at;
@@ -27,10 +28,12 @@ mod stream;
 #[cfg(test)]
 mod testing;
 pub mod tls;
+mod upload;
 pub mod wire;
 
 pub use calls::Readiness;
 pub use client::{Client, Options};
+pub use download::Download;
 pub use error::Error;
 pub use lock::LockGuard;
 pub use node_at::{node_at, node_at_trusting};
@@ -38,3 +41,4 @@ pub use reading::{Level, PageFrom};
 pub use socket::Socket;
 pub use stream::{Event, EventBody, RoomStream, StreamFrom};
 pub use tls::Trust;
+pub use upload::Upload;

@@ -7,7 +7,7 @@ use crate::problem::{Kind, Problem};
 
 pub(super) fn check(headers: &HeaderMap, rule: BodyRule, is_empty: bool) -> Result<(), Problem> {
     let wanted: &[&str] = match rule {
-        BodyRule::Unused => return Ok(()),
+        BodyRule::Unused | BodyRule::Streamed => return Ok(()),
         BodyRule::Json | BodyRule::OptionalJson => &["application/json"],
         BodyRule::MergePatch => &["application/merge-patch+json", "application/json"],
     };

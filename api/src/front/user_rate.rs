@@ -5,6 +5,7 @@ use http::request::Parts;
 use quorate_state_machine::Code;
 
 use crate::app::App;
+use crate::files::link;
 use crate::operation::Rule;
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
@@ -22,6 +23,10 @@ pub(super) async fn of(app: &App, parts: &Parts, route: &str, rule: Rule) -> Opt
         return None;
     }
     let limiter = app.user_rate.as_ref()?;
+    // Its handler counts it, once it knows whose link it is.
+    if link::is_in(route, parts.uri.query()) {
+        return None;
+    }
     Some(limiter.check(&known::rate_key(app, &parts.headers).await?))
 }
 

@@ -338,6 +338,7 @@ impl Index {
             | Touched::Lock { .. }
             | Touched::Data { .. }
             | Touched::Invitation { .. }
+            | Touched::Files
             | Touched::Report { .. }
             | Touched::Audit => {}
         }

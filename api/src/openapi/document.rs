@@ -86,6 +86,10 @@ impl Writer {
             // Either is enough: the token, or in open mode nothing.
             written["security"] = json!([{"session": []}, {}]);
         }
+        if operation.rule == Rule::Write(BodyRule::Streamed) {
+            let content = json!({"schema": {"type": "string", "format": "binary"}});
+            written["requestBody"] = json!({"required": true, "content": {"application/octet-stream": content}});
+        }
         if let (Rule::Write(rule), Some(schema)) = (operation.rule, operation.body) {
             let content = json!({"schema": self.schemas.of_request(schema)});
             let mut body = json!({
@@ -151,6 +155,7 @@ impl Writer {
             202 => "Begun.",
             101 => "The connection is a WebSocket.",
             204 => "Done; there is nothing to say.",
+            206 => "The range that was asked for.",
             304 => "Unchanged.",
             307 => "Ask the leader, at `Location`; only with `redirect=true`.",
             _ => "Done.",
@@ -164,6 +169,7 @@ impl Writer {
             Content::Text(media_type) => {
                 written["content"] = json!({media_type: {"schema": {"type": "string"}}});
             }
+            Content::File => written["content"] = json!({"*/*": {}}),
             Content::Bytes => written["content"] = json!({"application/octet-stream": {}}),
             // OpenAPI has no words for what follows an upgrade.
             Content::Socket { requests, answers } => {
@@ -232,6 +238,8 @@ fn key_of(parameter: &Value) -> String {
     let text = |key| parameter[key].as_str().expect("a parameter has a name and a place");
     let only = if parameter["schema"].get("enum").is_some() && text("name") == "If-None-Match" {
         "-of-a-write"
+    } else if parameter["schema"]["format"] == "quorate-file-name" {
+        "-of-a-file"
     } else {
         ""
     };

@@ -93,6 +93,16 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
             json!({"type": "string", "pattern": "^[!-:<-~]+; *token=[0-9]{1,19}$", "format": "quorate-if-lock"}),
             "`NAME;token=N`: only if this lock is held with exactly this token. The name is percent-encoded.",
         ),
+        name if *name == header::RANGE => (
+            "Range",
+            json!({"type": "string"}),
+            "One range, such as `bytes=0-1023`. Anything else is answered with the whole file.",
+        ),
+        name if *name == header::IF_RANGE => (
+            "If-Range",
+            json!({"type": "string"}),
+            "The range only if the file has this tag, else the whole file.",
+        ),
         name if *name == header::IF_MATCH => (
             "If-Match",
             json!({"type": "string", "pattern": "^(\\*|(W/)?\"[^\" ]*\"( *, *(W/)?\"[^\" ]*\")*)$"}),
@@ -149,9 +159,12 @@ pub(super) fn of_answer(name: &HeaderName) -> (&'static str, Value) {
         ),
         name if *name == header::ETAG => (
             "ETag",
-            json!({"type": "string", "pattern": "^\"[0-9]+\"$"}),
-            "The entity's revision, quoted.",
+            json!({"type": "string", "pattern": "^\"[0-9a-f]+\"$"}),
+            "The entity's revision, or a file's digest, quoted.",
         ),
+        name if *name == header::CONTENT_RANGE => {
+            ("Content-Range", json!({"type": "string"}), "`bytes FIRST-LAST/ALL`.")
+        }
         name if *name == header::LOCATION => (
             "Location",
             json!({"type": "string"}),

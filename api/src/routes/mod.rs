@@ -4,6 +4,7 @@ mod backup;
 mod cluster;
 mod description;
 mod edits;
+mod files;
 mod health;
 mod identities;
 mod inbox;
@@ -75,6 +76,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     table = members::routes(table);
     table = messages::routes(table);
     table = edits::routes(table);
+    table = files::routes(table);
     table = reactions::routes(table);
     table = pins::routes(table);
     table = threads::routes(table);

@@ -203,7 +203,10 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         fields::display_name,
     )?;
     checks::optional(email.as_ref().and_then(|email| email.as_deref()), fields::email)?;
-    checks::optional(avatar.as_ref().and_then(|avatar| avatar.as_deref()), fields::avatar)?;
+    checks::optional(
+        avatar.as_ref().and_then(|avatar| avatar.as_deref()),
+        fields::avatar_or_file,
+    )?;
     if let Some(name) = &new_name {
         checks::name("user", name)?;
         let existing = GetUser { user: name.clone() };

@@ -71,6 +71,8 @@ struct Fields<'a> {
     thread: Option<u64>,
     #[serde(default, deserialize_with = "present")]
     mentions: Option<Mentions>,
+    #[serde(default, deserialize_with = "present")]
+    files: Option<Vec<String>>,
     #[serde(default, deserialize_with = "messages")]
     messages: Option<Vec<BatchPost>>,
     #[serde(default, deserialize_with = "present")]
@@ -165,7 +167,8 @@ impl Fields<'_> {
             || self.reply_to.is_some()
             || self.attributes.is_some()
             || self.thread.is_some()
-            || self.mentions.is_some();
+            || self.mentions.is_some()
+            || self.files.is_some();
         let conditional = self.idempotency_key.is_some()
             || self.if_lock.is_some()
             || self.if_match.is_some()
@@ -202,6 +205,7 @@ impl Fields<'_> {
         message.attributes = self.attributes.take();
         message.thread = self.thread;
         message.mentions = self.mentions.take();
+        message.files = self.files.take().unwrap_or_default();
         let canonical = self.idempotency_key.is_some().then(|| canonical(&message));
         let outgoing = Outgoing::one(message)?;
         self.finish(outgoing, "", canonical)

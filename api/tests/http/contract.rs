@@ -159,7 +159,9 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
         // Parameters of the type are no part of what the document promises of streams and texts.
         let essence = given.and_then(|given| given.split(';').next());
         assert!(
-            known.iter().any(|known| known.split(';').next() == essence),
+            known
+                .iter()
+                .any(|known| *known == "*/*" || known.split(';').next() == essence),
             "{what} as {given:?}, not as {known:?}"
         );
         return;

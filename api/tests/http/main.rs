@@ -11,6 +11,7 @@ mod cors;
 mod edits;
 mod entities;
 mod errors;
+mod files;
 mod headers;
 mod http2;
 mod identities;

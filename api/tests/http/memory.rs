@@ -8,6 +8,7 @@ use std::time::Instant;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use quorate_api::file_store::SharedFileStore;
 use quorate_api::replica::{
     AdminError, Backup, BackupFile, Change, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, NewNode,
     NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, Written,
@@ -21,8 +22,11 @@ use quorate_state_machine::{
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
 
+use crate::files::store::MemoryFiles;
+
 pub(crate) struct MemoryReplica {
     state: Mutex<Memory>,
+    pub(crate) files: Arc<MemoryFiles>,
     topics: Mutex<BTreeMap<Topic, watch::Sender<u64>>>,
     /// The replicated clock: stands still until a test moves it.
     elapsed_ms: AtomicU64,
@@ -72,17 +76,21 @@ pub(crate) enum Asked {
 
 impl MemoryReplica {
     pub(crate) fn new() -> Arc<Self> {
-        let replica = Self::with(Memory::new(), 1);
+        let replica = Self::with(Memory::new(), 1, Arc::default());
         replica.apply_at_once([Command::RaiseVersion(RaiseVersion { to: VERSION_MAX })]);
         replica
     }
 
     /// Another one, which goes on from the state and the clock of this one.
     pub(crate) fn twin(&self) -> Arc<Self> {
-        Self::with(self.state().restore(), self.elapsed_ms.load(Ordering::Relaxed))
+        Self::with(
+            self.state().restore(),
+            self.elapsed_ms.load(Ordering::Relaxed),
+            self.files.clone(),
+        )
     }
 
-    fn with(state: Memory, elapsed_ms: u64) -> Arc<Self> {
+    fn with(state: Memory, elapsed_ms: u64, files: Arc<MemoryFiles>) -> Arc<Self> {
         let status = NodeStatus {
             node: 1,
             leader: Some(1),
@@ -95,6 +103,7 @@ impl MemoryReplica {
         };
         Arc::new(Self {
             state: Mutex::new(state),
+            files,
             topics: Mutex::default(),
             elapsed_ms: AtomicU64::new(elapsed_ms),
             status: Mutex::new(status),
@@ -439,6 +448,10 @@ impl Replica for MemoryReplica {
     }
 
     /// There is no other node.
+    fn files(&self) -> Option<SharedFileStore> {
+        Some(self.files.clone())
+    }
+
     fn whisper(&self, _news: Bytes) {}
 
     fn whispers(&self) -> broadcast::Receiver<Bytes> {

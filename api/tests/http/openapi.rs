@@ -264,6 +264,7 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("GET", "/v1/rooms/hall/messages?with=reactions", None, 200),
         ("DELETE", "/v1/rooms/hall/messages/1/reactions/%E2%9D%A4", None, 204),
         ("PUT", "/v1/rooms/hall/messages/1/pin", None, 204),
+        ("POST", "/v1/files?name=a.json", Some(json!({})), 201),
         ("GET", "/v1/rooms/hall/pins", None, 200),
         ("DELETE", "/v1/rooms/hall/messages/1/pin", None, 204),
         (
@@ -388,6 +389,8 @@ async fn every_route_answers_as_it_says() {
         rest,
         [
             "/v1/direct/{user}",
+            "/v1/files/{file}",
+            "/v1/files/{file}/link",
             "/v1/me/blocked/{user}",
             "/v1/me/blocked/{user}",
             "/v1/overview",

@@ -224,6 +224,8 @@ impl Node {
             verify_interval_s: 0,
             user_rate_limit: 0,
             user_rate_burst: 0,
+            file_bytes_max: 100 << 20,
+            file_quota: 0,
             cluster_version_max: VERSION_MAX,
             heartbeat_interval_ms: timers.heartbeat_interval_ms,
             election_timeout_min_ms: timers.election_timeout_min_ms,

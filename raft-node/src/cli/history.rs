@@ -5,6 +5,7 @@ use quorate_client::wire::Message;
 use quorate_client::{Client, PageFrom};
 
 use super::exit::Failure;
+use super::file;
 use super::output::{Output, visible, visible_name};
 
 const EXAMPLES: &str = "Examples:
@@ -87,7 +88,12 @@ pub(crate) fn line(message: &Message) -> String {
     } else {
         ""
     };
-    format!("{:>6}  {}  {reply}{said}{edited}", message.seq, time(&message.sent_at))
+    let files: String = message.files.iter().map(file::label).collect();
+    format!(
+        "{:>6}  {}  {reply}{said}{files}{edited}",
+        message.seq,
+        time(&message.sent_at)
+    )
 }
 
 /// To the second: what is finer only stands in the way of reading.
@@ -114,6 +120,7 @@ mod tests {
             reply_to: Some(3),
             thread: None,
             mentions: None,
+            files: Vec::new(),
             count: 7,
             edited_at: None,
             redacted_at: None,

@@ -8,6 +8,7 @@ mod cert;
 mod edit;
 mod exit;
 mod export;
+mod file;
 mod history;
 mod import;
 mod inbox;
@@ -159,6 +160,9 @@ enum Command {
     Moderate(moderation::Moderate),
     /// Send a message, or each line of standard input as one
     Send(send::Send),
+    /// Upload and download files, and make links to them
+    #[command(subcommand)]
+    File(file::File),
     /// Give a message another text
     Edit(edit::Edit),
     /// Take a message's content away
@@ -283,9 +287,10 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             block_on(room.run(global.client(USUAL_DEADLINE)?, who, output))
         }
         Command::Send(send) => {
-            let keyed = global.idempotency_key.is_some();
-            block_on(send.run(global.client(USUAL_DEADLINE)?, keyed, output))
+            let key = global.idempotency_key.clone();
+            block_on(send.run(global.client(USUAL_DEADLINE)?, key, output))
         }
+        Command::File(file) => block_on(file.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Moderate(moderate) => block_on(moderate.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Edit(edit) => block_on(edit.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Redact(redact) => block_on(redact.run(global.client(USUAL_DEADLINE)?, output)),

@@ -1,10 +1,16 @@
 //! `quorate send ROOM TEXT`: one message, or each line of standard input as one.
 
+use std::path::PathBuf;
+
 use quorate_client::Client;
 use quorate_client::wire::{Mentions, Post, Sent};
+use quorate_state_machine::contents::Digest;
+use quorate_state_machine::files::MESSAGE_FILES_MAX;
+use sha2::{Digest as _, Sha256};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
 use super::exit::Failure;
+use super::file;
 use super::output::Output;
 
 const EXAMPLES: &str = "Examples:
@@ -12,6 +18,7 @@ const EXAMPLES: &str = "Examples:
   quorate send lobby 'I agree' --reply-to 17 --as bob
   quorate send lobby 'It is.' --thread 17 --as bob       apart from the conversation
   quorate send lobby 'tea, @carol?' --mention carol --as bob
+  quorate send lobby 'our cat' --file cat.jpg --as bob
   quorate send lobby --as alice -- '-text that begins with a hyphen'
   seq 1 100 | quorate send lobby - --client-id job-7 --as alice
 
@@ -23,7 +30,14 @@ answered again.";
 pub(crate) struct Send {
     room: String,
     /// The text; - reads lines from standard input and sends each as a message
-    text: String,
+    #[arg(required_unless_present_any = ["file", "file_id"])]
+    text: Option<String>,
+    /// Upload this file and send it along; up to 10
+    #[arg(long, value_name = "PATH")]
+    file: Vec<PathBuf>,
+    /// Send along a file that is uploaded already
+    #[arg(long, value_name = "ID")]
+    file_id: Vec<String>,
     /// The sender's own id of the message, 1 to 128 bytes; with -, line n (from 1) has ID:n
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
@@ -45,12 +59,16 @@ pub(crate) struct Send {
 }
 
 impl Send {
-    pub(crate) async fn run(self, client: Client, keyed: bool, output: &Output) -> Result<(), Failure> {
-        if self.text != "-" {
-            let message = self.message(self.text.clone(), self.client_id.clone());
+    pub(crate) async fn run(self, client: Client, key: Option<String>, output: &Output) -> Result<(), Failure> {
+        let text = self.text.clone().unwrap_or_default();
+        if !self.file.is_empty() || !self.file_id.is_empty() {
+            return show(&self.with_files(&client, text, key).await?, output);
+        }
+        if text != "-" {
+            let message = self.message(text, self.client_id.clone());
             return show(&client.post(&self.room, &message).await?, output);
         }
-        if keyed {
+        if key.is_some() {
             return Err(Failure::Usage(
                 "--idempotency-key is for one message; with - use --client-id".into(),
             ));
@@ -74,6 +92,31 @@ impl Send {
             show(&sent.map_err(|error| Failure::from(error).midway(hint()))?, output)?;
         }
         Ok(())
+    }
+
+    async fn with_files(&self, client: &Client, text: String, key: Option<String>) -> Result<Sent, Failure> {
+        if text == "-" {
+            return Err(Failure::Usage("files go with one message, not with -".into()));
+        }
+        if self.file.len() + self.file_id.len() > MESSAGE_FILES_MAX {
+            return Err(Failure::Usage(format!(
+                "a message has at most {MESSAGE_FILES_MAX} files"
+            )));
+        }
+        let mut sources = Vec::new();
+        for path in &self.file {
+            sources.push(file::source(path).await?);
+        }
+        let key = key.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
+        let mut message = self.message(text, self.client_id.clone());
+        for (number, source) in sources.iter().enumerate() {
+            // A second run with the message's key must get the same ids, or it would be another message.
+            let own_key = Digest(Sha256::digest(format!("{key} {number}")).into()).to_string();
+            let uploaded = file::upload(&client.with_key(&own_key)?, source).await;
+            message.files.push(uploaded?.id);
+        }
+        message.files.extend_from_slice(&self.file_id);
+        Ok(client.with_key(&key)?.post(&self.room, &message).await?)
     }
 
     fn message(&self, text: String, client_id: Option<String>) -> Post {

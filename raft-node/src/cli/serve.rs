@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ipnet::IpNet;
+use quorate_api::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
 use quorate_api::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
 use quorate_state_machine::VERSION_MAX;
@@ -114,6 +115,12 @@ struct Settings {
     /// Requests that a user may make at once [default: the user rate limit]
     #[arg(long, env = "QUORATE_USER_RATE_BURST", value_name = "N")]
     user_rate_burst: Option<u32>,
+    /// The largest file that this node takes [default: 104857600, which is 100 MiB]
+    #[arg(long, env = "QUORATE_FILE_BYTES_MAX", value_name = "BYTES")]
+    file_bytes_max: Option<u64>,
+    /// What all files of one user may take; root is not limited; 0: no limit [default: 10737418240, which is 10 GiB]
+    #[arg(long, env = "QUORATE_FILE_QUOTA", value_name = "BYTES")]
+    file_quota: Option<u64>,
     /// Threads that requests and Raft share, at most 255 [default: one less than there are cores, at least 1]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
     worker_threads: Option<NonZeroU8>,
@@ -251,6 +258,8 @@ impl Settings {
             verify_interval_s: self.verify_interval_s.or(other.verify_interval_s),
             user_rate_limit: self.user_rate_limit.or(other.user_rate_limit),
             user_rate_burst: self.user_rate_burst.or(other.user_rate_burst),
+            file_bytes_max: self.file_bytes_max.or(other.file_bytes_max),
+            file_quota: self.file_quota.or(other.file_quota),
             advertise_client_url: self.advertise_client_url.or(other.advertise_client_url),
             advertise_peer_addr: self.advertise_peer_addr.or(other.advertise_peer_addr),
             round_trip_ms: self.round_trip_ms.or(other.round_trip_ms),
@@ -365,6 +374,8 @@ impl Settings {
             verify_interval_s: self.verify_interval_s.unwrap_or(config::VERIFY_INTERVAL_S),
             user_rate_limit: self.user_rate_limit.unwrap_or(0),
             user_rate_burst: self.user_rate_burst.unwrap_or(0),
+            file_bytes_max: self.file_bytes_max.unwrap_or(FILE_BYTES_MAX),
+            file_quota: self.file_quota.unwrap_or(FILE_QUOTA_BYTES),
             heartbeat_interval_ms: self.heartbeat_interval_ms.unwrap_or(timers.heartbeat_interval_ms),
             election_timeout_min_ms: self.election_timeout_min_ms.unwrap_or(timers.election_timeout_min_ms),
             election_timeout_max_ms: self.election_timeout_max_ms.unwrap_or(timers.election_timeout_max_ms),
@@ -604,7 +615,7 @@ mod tests {
             "id = 1\ndata_dir = \"d\"\nclient_addr = \"127.0.0.1:1\"\npeer_addr = \"127.0.0.1:2\"\n\
              initial_cluster = \"{CLUSTER}\"\nadvertise_client_url = \"u\"\nadvertise_peer_addr = \"p\"\n\
              heartbeat_interval_ms = 1\nelection_timeout_min_ms = 2\nelection_timeout_max_ms = 3\n\
-             user_rate_limit = 4\nuser_rate_burst = 5\n\
+             user_rate_limit = 4\nuser_rate_burst = 5\nfile_bytes_max = 6\nfile_quota = 7\n\
              cluster_version_max = 1\ninsecure_listen = true\nlog_format = \"json\"\nauth = \"on\"\n\
              root_token_file = \"t\"\nsession_ttl = \"1d\"\nlog_filter = \"debug\"\nworker_threads = 6\n\
              block_cache_bytes = 7\njoin = \"j\"\nlog_bytes_max = 8\nlog_age_max_s = 9\ndisk_free_min = 10\n\

@@ -68,8 +68,8 @@ pub(crate) enum User {
         /// Remove the email address
         #[arg(long)]
         no_email: bool,
-        /// The https:// address of a picture
-        #[arg(long, value_name = "URL", conflicts_with = "no_avatar")]
+        /// The https:// address of a picture, or the id that `quorate file put` printed
+        #[arg(long, value_name = "URL|ID", conflicts_with = "no_avatar")]
         avatar: Option<String>,
         /// Remove the picture
         #[arg(long)]

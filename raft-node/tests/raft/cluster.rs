@@ -127,6 +127,8 @@ impl Cluster {
             verify_interval_s: 0,
             user_rate_limit: 0,
             user_rate_burst: 0,
+            file_bytes_max: 100 << 20,
+            file_quota: 0,
             cluster_version_max: if self.older.contains(&id) {
                 VERSION_MIN
             } else {

@@ -15,6 +15,7 @@ use crate::codec::{self, DecodeError, Kind, Since};
 use crate::direct::OpenDirect;
 use crate::edits::{EditMessage, RedactMessage};
 use crate::entity::{Message, Room, User};
+use crate::files::{AddFile, File, SweepFiles};
 use crate::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
 use crate::ids::{FencingToken, Revision, RunId, SpaceId, TokenHash};
 use crate::invitations::Invite;
@@ -325,4 +326,6 @@ commands! {
     UnlinkIdentity -> Deleted, keyed;
     KeepAudit -> Swept, once;
     NoteAudit -> Changed, keyed;
+    AddFile -> File, keyed;
+    SweepFiles -> Swept, once;
 }

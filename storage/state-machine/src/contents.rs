@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use bincode::{Decode, Encode};
 
+use crate::apply::Context;
 use crate::ids::{Revision, SpaceId};
 use crate::keys::{Group, Place, at};
 use crate::read::Reader;
@@ -53,6 +54,34 @@ pub fn after<V: View + ?Sized>(
     rows.iter()
         .map(|(key, value)| Ok((at::Kept::decode(key)?.since, KeptRow::from_bytes(value)?.content)))
         .collect()
+}
+
+/// One more file has the content. At most once in a command.
+pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, content: Content) -> Result<(), Fatal> {
+    let (digest, since) = (content.digest, context.rev);
+    let mut row = context
+        .read()
+        .row(at::Content { digest })?
+        .unwrap_or(ContentRow { since, files: 0 });
+    if row.files == 0 {
+        context.put(at::Kept { since }, &KeptRow { content });
+    }
+    row.files += 1;
+    context.put(at::Content { digest }, &row);
+    Ok(())
+}
+
+/// A file that had it is gone.
+pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<(), Fatal> {
+    let mut row = context.read().must(at::Content { digest })?;
+    row.files -= 1;
+    if row.files > 0 {
+        context.put(at::Content { digest }, &row);
+    } else {
+        context.delete(at::Content { digest });
+        context.delete(at::Kept { since: row.since });
+    }
+    Ok(())
 }
 
 impl fmt::Display for Digest {

@@ -20,7 +20,7 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{Decided, MessageRevisionRow, Row};
 use crate::version::{LOCKS_SESSIONS_EDITS, RECEIPTS};
 use crate::view::View;
-use crate::{blocks, fields, mentions, names};
+use crate::{blocks, fields, files, mentions, names};
 
 /// Another text for a message; the earlier one stays readable among its revisions.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -74,7 +74,7 @@ impl Again for EditMessage {
     }
 }
 
-/// Takes a message's content away: text and attributes, and its earlier texts. What stays says that somebody
+/// Takes a message's content away: text, attributes and files, and its earlier texts. What stays says that somebody
 /// said something here, and keeps its client id from being used again.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RedactMessage {
@@ -220,6 +220,7 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
         context.delete_if_any(&group)?;
     }
     mentions::take_back(context, room, seq, row.mentions.0.take().as_deref())?;
+    files::release_in(context, room, &std::mem::take(&mut row.files.0))?;
     row.rev = context.rev;
     row.text = None;
     row.attributes = None;

@@ -152,6 +152,8 @@ pub struct Message {
     pub mentions: Since<4, Option<String>>,
     /// How many messages of the room count as unread, up to this one.
     pub count: Since<4, u64>,
+    /// See [`crate::files::unpack`].
+    pub files: Since<4, Vec<u8>>,
 }
 
 /// A message as it lies somewhere else, in the state or in a [`Message`].
@@ -173,6 +175,7 @@ pub struct MessageRef<'a> {
     pub thread: Option<Seq>,
     pub mentions: Option<&'a str>,
     pub count: u64,
+    pub files: &'a [u8],
 }
 
 impl MessageRef<'_> {
@@ -195,6 +198,7 @@ impl MessageRef<'_> {
             thread: Since(self.thread),
             mentions: Since(owned(self.mentions)),
             count: Since(self.count),
+            files: Since(self.files.to_vec()),
         }
     }
 }
@@ -218,6 +222,7 @@ impl Message {
             thread: self.thread.0,
             mentions: self.mentions.0.as_deref(),
             count: self.count.0,
+            files: &self.files.0,
         }
     }
 }

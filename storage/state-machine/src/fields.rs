@@ -4,6 +4,7 @@
 //! (text, attributes) and `BadRequest` where it is a label.
 
 use crate::command::Patch;
+use crate::files::FileId;
 use crate::limits::{
     ATTRIBUTES_BYTES_MAX, AVATAR_BYTES_MAX, DEVICE_BYTES_MAX, DISPLAY_NAME_BYTES_MAX, EMAIL_BYTES_MAX,
     ISSUER_BYTES_MAX, KEY_BYTES_MAX, KIND_BYTES_MAX, LOCK_DATA_BYTES_MAX, LOCK_OWNER_BYTES_MAX, LOCK_TTL_MS_MAX,
@@ -99,6 +100,24 @@ pub fn avatar(value: &str) -> Result<(), Rejection> {
         return Err(bad("avatar is not an https:// address in visible ASCII characters"));
     }
     Ok(())
+}
+
+/// The same, or a file's id.
+pub fn avatar_or_file(value: &str) -> Result<(), Rejection> {
+    value.parse::<FileId>().map(drop).or_else(|_| avatar(value))
+}
+
+/// 1–255 bytes without control characters, and no path: programs save files under it.
+pub fn file_name(value: &str) -> Result<(), Rejection> {
+    if matches!(value, "" | "." | "..") || value.contains(['/', '\\']) {
+        return Err(bad("name must be a file's name, without folders"));
+    }
+    label("name", value, 255)
+}
+
+/// At most 255 bytes without control characters.
+pub(crate) fn media_type(value: &str) -> Result<(), Rejection> {
+    label("type", value, 255)
 }
 
 /// At most 1024 bytes without control characters.

@@ -99,6 +99,8 @@ pub enum Touched {
     },
     /// The audit tells of something that is no change.
     Audit,
+    /// A file was uploaded, or some were released or removed.
+    Files,
 }
 
 /// Writes down what an entry of the log did. Call it once for each entry, after its last command.

@@ -11,6 +11,7 @@ use crate::blocks::{BlockedRow, ShunnedRow};
 use crate::codec::Kind;
 use crate::contents::{ContentRow, Digest, KeptRow};
 use crate::direct::DirectRow;
+use crate::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnnamedRow, UsageRow};
 use crate::identities::{IdentityRow, UserIdentityRow};
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
 use crate::invitations::{InvitationRow, UserInvitationRow};
@@ -242,6 +243,18 @@ keys! {
     Content { digest: Digest } = 0x70, ContentRow = 140, ByItself;
     /// The same, by the change with which they became kept.
     Kept { since: Revision } = 0x71, KeptRow = 141, ByItself;
+    /// An upload.
+    File { file: FileId } = 0x72, FileRow = 142, ByItself;
+    /// A room in which messages name the file.
+    FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, ByItself;
+    /// The same, by the room. It outlives the room, until the sweep has released the file.
+    RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, ByItself;
+    /// A deleted room that still has such rows.
+    DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, ByItself;
+    /// The queue in which files that nothing names are removed.
+    Unnamed { goes_ms: u64, file: FileId } = 0x76, UnnamedRow = 146, ByItself;
+    /// What counts against the user's quota.
+    Usage { user: UserId } = 0x77, UsageRow = 147, WithUser;
 
     /// What was decided under an idempotency key. The caller is a user, or root.
     Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, ByItself;
@@ -417,7 +430,7 @@ macro_rules! arrays {
     )*};
 }
 
-arrays!(TokenHash, Digest);
+arrays!(TokenHash, Digest, FileId);
 
 impl<'a> Part<'a> for &'a str {
     fn write(&self, writer: &mut Writer) {

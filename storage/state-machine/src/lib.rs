@@ -21,6 +21,7 @@ pub mod edits;
 pub mod entity;
 pub mod event;
 pub mod fields;
+pub mod files;
 pub mod history;
 pub mod identities;
 pub mod ids;
@@ -77,6 +78,7 @@ pub use entity::{
     RoomKind, User, UserRole,
 };
 pub use event::{Event, EventBody, Fact, Topic};
+pub use files::{AddFile, FileId, GetFile, MayUpload, SweepFiles};
 pub use history::{GetMessage, GetPage, Page, PageEnds, PageSink, StoredPage};
 pub use identities::{Identity, LinkIdentity, ListIdentities, ProlongSession, SignInAs, UnlinkIdentity};
 pub use ids::{

@@ -11,6 +11,7 @@ use bincode::{Decode, Encode};
 use crate::apply::{Again, Context, Done, Replay, Rules, SendAnswer, Sent, SentBatch, Traits};
 use crate::codec::Since;
 use crate::event::EventBody;
+use crate::files::{self, FileId};
 use crate::ids::{Revision, RoomId, Seq, UserId};
 use crate::journal::Touched;
 use crate::keys::at;
@@ -54,6 +55,8 @@ pub struct NewMessage {
     /// The message that it answers in a thread of its own.
     pub thread: Since<4, Option<Seq>>,
     pub mentions: Since<4, Mentions>,
+    /// The caller must be allowed to read them.
+    pub files: Since<4, Vec<FileId>>,
 }
 
 impl NewMessage {
@@ -67,6 +70,7 @@ impl NewMessage {
             return Err(Rejection::new(Code::BadRequest, "reply_to: seqs count from 1"));
         }
         self.mentions.0.check(self.thread.0.is_some())?;
+        files::check_list(&self.files.0)?;
         if let Some(text) = &mut self.attributes {
             *text = fields::canonical_attributes(text, MESSAGE_ATTRIBUTES_BYTES_MAX)?;
         }
@@ -176,7 +180,9 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         batch,
     } = command;
     let (needed, version) = (RECEIPTS, context.version);
-    let is_new = |message: &NewMessage| message.thread != Since(None) || message.mentions != Since(Mentions::Nobody);
+    let is_new = |message: &NewMessage| {
+        message.thread != Since(None) || message.mentions != Since(Mentions::Nobody) || !message.files.0.is_empty()
+    };
     if version < needed && messages.iter().any(is_new) {
         return Err(Refusal::VersionTooLow { needed, version }.into());
     }
@@ -200,8 +206,16 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     let mut sent = Vec::with_capacity(messages.len());
     // Something else is unread for them than the messages tell.
     let mut recounted: BTreeSet<UserId> = BTreeSet::new();
+    let mut forwarded = 0;
     for message in messages {
-        sent.push(one(context, (&room_name, &found), &mut tail, message, &mut recounted)?);
+        sent.push(one(
+            context,
+            (&room_name, &found),
+            &mut tail,
+            message,
+            &mut recounted,
+            &mut forwarded,
+        )?);
     }
     if !recounted.is_empty() {
         tail.told = Since(context.rev);
@@ -266,6 +280,7 @@ fn one<V: View>(
     tail: &mut RoomTailRow,
     message: NewMessage,
     recounted: &mut BTreeSet<UserId>,
+    forwarded: &mut u64,
 ) -> Result<Stored, Stop> {
     let room = found.room;
     let (sender, present_name) = match message.sender {
@@ -357,6 +372,7 @@ fn one<V: View>(
         thread: message.thread,
         mentions: Since(called.text),
         count: tail.count,
+        files: Since(files::name_in(context, room, &message.files.0, forwarded)?),
     };
     context.put(at::Message { room, seq }, &row);
     Ok(Stored {

@@ -398,7 +398,9 @@ impl News {
     /// About, in memory.
     fn bytes(&self) -> usize {
         let of_message = |message: &Message| {
-            message.text.as_ref().map_or(0, String::len) + message.attributes.as_ref().map_or(0, String::len)
+            message.text.as_ref().map_or(0, String::len)
+                + message.attributes.as_ref().map_or(0, String::len)
+                + message.files.0.len()
         };
         match &self.body {
             NewsBody::Room { change, .. } => match change {

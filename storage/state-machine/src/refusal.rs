@@ -5,6 +5,7 @@ mod format_1;
 
 use bincode::{Decode, Encode};
 
+use crate::files::FileId;
 use crate::ids::{FencingToken, Position, Revision, Seq};
 use crate::rejection::{Code, Rejection};
 
@@ -268,6 +269,31 @@ pub enum Refusal {
         what: Gone,
         rev: Revision,
     },
+    NoFile {
+        file: FileId,
+    },
+    FileOfOthers {
+        file: FileId,
+    },
+    /// A message or an avatar names a file that is not there, or not for the caller.
+    UnknownFile {
+        file: FileId,
+    },
+    FileInTooManyRooms {
+        file: FileId,
+        rooms_max: u64,
+    },
+    TooManyForwarded {
+        files_max: u64,
+    },
+    OverQuota {
+        bytes: u64,
+        files: u64,
+        quota_bytes: u64,
+        files_max: u64,
+    },
+    /// Its idempotency key expired on the way, or its id is taken.
+    UploadAgain,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -325,6 +351,7 @@ impl Refusal {
             Refusal::NoUser { .. }
             | Refusal::NoRoom { .. }
             | Refusal::NoMessage { .. }
+            | Refusal::NoFile { .. }
             | Refusal::NotInRoom { .. }
             | Refusal::RedactedAlready { .. }
             | Refusal::AskedWithoutSession
@@ -345,6 +372,7 @@ impl Refusal {
             | Refusal::OnlyTheUserHimself { .. }
             | Refusal::NoFeedOfRoot
             | Refusal::Blocked { .. }
+            | Refusal::FileOfOthers { .. }
             | Refusal::LockOfAnother { .. } => Code::Forbidden,
             Refusal::UserExists { .. } | Refusal::RoomExists { .. } => Code::AlreadyExists,
             Refusal::InTooManyRooms { .. }
@@ -354,6 +382,8 @@ impl Refusal {
             | Refusal::EditOfRedacted { .. }
             | Refusal::TooManyEdits { .. }
             | Refusal::TooManyPins { .. }
+            | Refusal::OverQuota { .. }
+            | Refusal::UploadAgain
             | Refusal::TooManyReactions { .. }
             | Refusal::TooMuchData { .. }
             | Refusal::LastAdmin { .. }
@@ -375,6 +405,9 @@ impl Refusal {
             | Refusal::DirectRoomOf { .. }
             | Refusal::UnknownReplyTo { .. }
             | Refusal::UnknownSender { .. }
+            | Refusal::UnknownFile { .. }
+            | Refusal::FileInTooManyRooms { .. }
+            | Refusal::TooManyForwarded { .. }
             | Refusal::LaterPosition { .. }
             | Refusal::MentionOfStranger { .. }
             | Refusal::UnknownThread { .. }
@@ -404,6 +437,22 @@ impl Refusal {
             Refusal::TooManyReactions { seq, keys_max } => {
                 format!("message {seq} has {keys_max} different reactions, and takes no other")
             }
+            Refusal::NoFile { file } => format!("there is no file {file}"),
+            Refusal::FileOfOthers { file } => format!("no message that you may read names the file {file}"),
+            Refusal::UnknownFile { file } => format!("there is no file {file} that you may read"),
+            Refusal::FileInTooManyRooms { file, rooms_max } => {
+                format!("the file {file} is in {rooms_max} rooms: upload it again for more")
+            }
+            Refusal::TooManyForwarded { files_max } => {
+                format!("a batch brings at most {files_max} files of other people into a room")
+            }
+            Refusal::OverQuota {
+                bytes,
+                files,
+                quota_bytes,
+                files_max,
+            } => format!("over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use"),
+            Refusal::UploadAgain => "the file was not stored: upload it again, with another key".to_owned(),
             Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another one first"),
             Refusal::OnlyRoot {
                 what: RootsOnly::CreateUser,

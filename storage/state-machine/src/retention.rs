@@ -11,6 +11,7 @@ use crate::apply::{Context, Done, Rules, Swept, Traits};
 use crate::command::Patch;
 use crate::entity::Retention;
 use crate::event::EventBody;
+use crate::files;
 use crate::history::search;
 use crate::ids::{Revision, RoomId, Seq, SpaceId};
 use crate::journal::Touched;
@@ -247,6 +248,7 @@ fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: S
         for user in mentions::called(&context.read(), row.mentions.0.as_deref())? {
             context.delete(at::Mention { room, user, seq });
         }
+        files::release_in(context, room, &row.files.0)?;
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }

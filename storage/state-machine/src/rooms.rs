@@ -23,7 +23,7 @@ use crate::rows::{Decided, GoneRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTai
 use crate::users::{patch, patch_attributes};
 use crate::version::{FEEDS, MODERATION, VERSION_FIRST};
 use crate::view::View;
-use crate::{blocks, direct, fields, invitations, members, names, retention};
+use crate::{blocks, direct, fields, files, invitations, members, names, retention};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateRoom {
@@ -452,6 +452,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
         context.touch(Touched::Left { room, user });
     }
     invitations::forget_all(context, room, name)?;
+    files::drop_room(context, room)?;
     for group in keys::of_room(room) {
         context.delete_group(&group);
     }

@@ -14,6 +14,7 @@ use crate::codec::{self, DecodeError, Kind, Since};
 use crate::command::Home;
 use crate::entity::{Join, Member, Message, Retention, Role, Room, RoomKind, User, UserRole};
 use crate::event::EventBody;
+use crate::files::FileId;
 use crate::ids::{Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, TokenHash, UserId, WaiterId};
 use crate::journal::Touched;
 use crate::refusal::Refusal;
@@ -278,6 +279,8 @@ pub(crate) struct MessageRow {
     pub(crate) mentions: Since<4, Option<String>>,
     /// How many messages of the room count as unread, up to this one.
     pub(crate) count: Since<4, u64>,
+    /// See [`crate::files::unpack`].
+    pub(crate) files: Since<4, Vec<u8>>,
 }
 
 /// What searches look at; the first fields of the row. Both grow, or stay, from seq to seq.
@@ -315,6 +318,7 @@ impl MessageRow {
             thread: self.thread,
             mentions: self.mentions,
             count: self.count,
+            files: self.files,
         }
     }
 }
@@ -403,6 +407,9 @@ pub(crate) enum Decided {
     /// From cluster version 4 on, in the place of `Refused`.
     RefusedFor(Refusal),
     Changed,
+    FileAdded {
+        id: FileId,
+    },
 }
 
 impl Decided {

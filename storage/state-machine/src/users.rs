@@ -25,7 +25,7 @@ use crate::rows::{AdminRow, Decided, FormerNameRow, RoomNameRow, Row, UserNameRo
 use crate::sessions::{self, Spared};
 use crate::version::{ALL_ROOMS_NAMED, ROLES_NAMES, VERSION_FIRST};
 use crate::view::View;
-use crate::{attributes, fields, identities, invitations, keys, members, names, new_password};
+use crate::{attributes, fields, files, identities, invitations, keys, members, names, new_password};
 
 /// A refusal is kept for a day under its idempotency key, so it names a bounded number of rooms.
 const ROOMS_NAMED_MAX: usize = 20;
@@ -120,7 +120,7 @@ impl Rules for UpdateUser {
         fields::patched(&self.display_name, fields::display_name)?;
         fields::patched(&self.email, fields::email)?;
         fields::patched(&self.password_hash, fields::password_hash)?;
-        fields::patched(&self.avatar.0, fields::avatar)?;
+        fields::patched(&self.avatar.0, fields::avatar_or_file)?;
         fields::make_canonical_patch(&mut self.attributes)
     }
 
@@ -476,6 +476,7 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
         rename(context, id, &before.name, &row.name)?;
     }
     patch_attributes(&mut row.attributes, attributes)?;
+    files::change_avatar(context, before.avatar.0.as_deref(), row.avatar.0.as_deref())?;
     if row != before {
         row.rev = context.rev;
         if row.name != before.name || row.role != before.role {
@@ -631,6 +632,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
         });
     }
     sessions::end_all(context, id, Spared::None)?;
+    files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::forget_of(context, id)?;
     identities::forget_of(context, id)?;
     for group in keys::of_user(id) {

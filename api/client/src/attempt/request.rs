@@ -1,10 +1,13 @@
 //! What is sent, and what sending it again does.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, StatusCode};
+
+use crate::upload::Uploading;
 
 /// One logical request; all its attempts send the same.
 #[derive(Debug, Clone)]
@@ -13,6 +16,8 @@ pub(crate) struct Request {
     /// With the query, encoded.
     pub(super) path: String,
     pub(super) body: Option<(&'static str, Bytes)>,
+    /// In the place of a body.
+    pub(super) upload: Option<Arc<Uploading>>,
     repetition: Repetition,
     pub(super) headers: HeaderMap,
     /// How long the node may wait by agreement, beside the time that it works on it.
@@ -46,6 +51,7 @@ impl Request {
             repetition: Repetition::Read,
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
+            upload: None,
         }
     }
 
@@ -58,6 +64,7 @@ impl Request {
             repetition: Repetition::Idempotent,
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
+            upload: None,
         }
     }
 
@@ -69,6 +76,7 @@ impl Request {
             repetition: Repetition::Keyed(key),
             headers: HeaderMap::new(),
             wait: Duration::ZERO,
+            upload: None,
         }
     }
 
@@ -96,6 +104,25 @@ impl Request {
     pub(crate) fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.headers.insert(name, value);
         self
+    }
+
+    pub(crate) fn uploading(mut self, upload: Arc<Uploading>) -> Self {
+        self.upload = Some(upload);
+        self
+    }
+
+    /// For a read that is asked with `POST`.
+    pub(crate) fn posted(mut self) -> Self {
+        self.method = Method::POST;
+        self
+    }
+
+    /// Ends when an attempt has had its time.
+    pub(super) async fn overdue(&self, budget: Duration) {
+        match &self.upload {
+            Some(upload) => upload.stalled(budget).await,
+            None => tokio::time::sleep(budget).await,
+        }
     }
 
     pub(crate) fn waiting(mut self, wait: Duration) -> Self {

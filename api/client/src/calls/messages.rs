@@ -125,6 +125,8 @@ pub struct Message {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<super::File>,
     /// How many messages of the room count as unread, up to this one; absent where it is 0.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub count: u64,

@@ -118,6 +118,10 @@ pub struct Post {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
+    /// Ids of files that the sender may read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
+    pub files: Vec<String>,
 }
 
 impl Post {
@@ -183,6 +187,10 @@ pub struct BatchPost {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
+    /// Ids of files that the sender may read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
+    pub files: Vec<String>,
 }
 
 impl From<Post> for BatchPost {
@@ -195,6 +203,7 @@ impl From<Post> for BatchPost {
             attributes,
             thread,
             mentions,
+            files,
         } = post;
         Self {
             text,
@@ -206,6 +215,7 @@ impl From<Post> for BatchPost {
             sent_at: None,
             thread,
             mentions,
+            files,
         }
     }
 }

@@ -44,7 +44,7 @@ pub struct User {
     pub rev: u64,
     #[serde(default)]
     pub role: UserRole,
-    /// The address of a picture.
+    /// The address of a picture, or a file's id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Avatar>")]
     pub avatar: Option<String>,

@@ -82,9 +82,11 @@ words! {
         "type": "string", "minLength": 3, "maxLength": 254, "pattern": "^[^\\s]+@[^\\s@]+$",
         "format": "quorate-email", "examples": ["alice@example.org"]
     }
-    /// The address of a picture, up to 2048 bytes. Nodes never ask for it.
+    /// What an upload was given as its `id`.
+    FileId { "type": "string", "pattern": "^[0-9a-f]{32}$", "examples": ["3f2a9c0b7d4e41f68a5b6c7d8e9f0a1b"] }
+    /// A picture: its `https://` address, or a file's id.
     Avatar {
-        "type": "string", "maxLength": 2048, "pattern": "^https://[!-~]+$",
+        "type": "string", "maxLength": 2048, "pattern": "^(https://[!-~]+|[0-9a-f]{32})$",
         "examples": ["https://example.org/alice.png"]
     }
     /// 1 to 1024 bytes. It is hashed before anything is written, and never given again.

@@ -110,6 +110,7 @@ fn a_text_that_has_changed_takes_what_was_written_with_it() {
         sender_id: Since(None),
         thread: Since(None),
         mentions: Since(None),
+        files: Since(Vec::new()),
         count: Since(0),
     };
     for body in [

@@ -217,6 +217,7 @@ fn filled(text: &str, world: &World) -> String {
     let mut text = text
         .replace("TOKEN", &world.held.to_string())
         .replace("SESSION", &world.session_number.to_string())
+        .replace("FILE", &world.file)
         .replace("RESET", &world.password_token)
         .replace("REPORT", &world.report.to_string())
         .replace("LATE", &world.late.to_string());

@@ -30,6 +30,12 @@ pub(super) fn cases(route: &Route, world: &World) -> Vec<Case> {
     if route.is_logged() {
         cases.extend(conditions(route, world));
     }
+    if route.pattern == "/v1/files" {
+        let quota = Fault::Bound("files", |limits| limits.file_quota_bytes = 1);
+        cases.push(Case::new(409, "conflict", route.sound.clone()).with(quota));
+        let used = route.sound.clone().header("idempotency-key", USED);
+        cases.push(Case::new(422, "idempotency_mismatch", used));
+    }
     if route.pattern.contains("{room}") {
         cases.push(Case::new(403, "banned", route.sound.clone().by("mallory")));
     }
@@ -62,6 +68,9 @@ fn query(route: &Route) -> Vec<Case> {
             "level" => &["strong", "", "Local"],
             "redirect" | "verbose" | "all" | "public" => &["yes", "1"],
             "limit" => &["0", "501", "-1", "ten", "1.0", ""],
+            "width" | "height" => &["0", "2049", "-1", ""],
+            "link" => &["x", "1.1", ""],
+            "name" if route.pattern == "/v1/files" => &["", "..", "a%2Fb", "a%5Cb", "a%0D%0Ab"],
             "cursor" => &["x", "", "u", "zz"],
             "after" | "before" | "around" | "token" => &["x", "-1", "1.5", ""],
             "with" => &["tea", "reactions,tea", "reactions,reactions", ""],
@@ -109,6 +118,7 @@ fn path(route: &Route) -> Vec<Case> {
         let values: &[&str] = match segment {
             "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{backup}" => &names,
             "{seq}" | "{id}" | "{session}" | "{report}" | "{piece}" => &["one", "-1", "1.5", "%31"],
+            "{file}" => &["abc", "%zz", "0123456789ABCDEF0123456789ABCDEF"],
             fixed => {
                 assert!(!fixed.starts_with('{'), "the table has no bad value of {fixed}");
                 continue;
@@ -146,6 +156,8 @@ fn headers(route: &Route, world: &World) -> Vec<Case> {
             "last-event-id" => all.push(("last-event-id", vec!["x", "1", ""])),
             // The node makes one of its own where it is no good.
             "x-request-id" => {}
+            // What does not parse asks for the whole file.
+            "range" | "if-range" => {}
             // Of a read it is a list, and what is no tag is like none.
             "if-none-match" if route.is_read() => {}
             other => assert!(
@@ -243,7 +255,12 @@ fn size(route: &Route) -> Vec<Case> {
         // Read even where it is of no use, because it counts for the key.
         None => route.sound.clone().body("{}"),
     };
-    let large = sound.clone().header("content-length", "4194305");
+    let too_many = if route.pattern == "/v1/files" {
+        "104857601"
+    } else {
+        "4194305"
+    };
+    let large = sound.clone().header("content-length", too_many);
     // Who waits to be asked for his body has sent nothing that would have to be read before the answer.
     let slow = Case::new(408, "bad_request", sound.clone().header("expect", "100-continue"));
     let slow = slow.with(Fault::SlowBody);
@@ -279,8 +296,12 @@ fn node(route: &Route) -> Vec<Case> {
     };
     full("requests at work", |limits| {
         (limits.reads_max, limits.writes_max, limits.admin_max) = (0, 0, 0);
+        limits.uploads_max = 0;
     });
-    if route.sound.body.is_some() {
+    if route.pattern == "/v1/files/{file}" {
+        full("downloads", |limits| limits.downloads_max = 0);
+    }
+    if route.sound.body.is_some() && route.pattern != "/v1/files" {
         full("bodies' bytes", |limits| limits.bodies_bytes_max = 1);
     }
     if route.pattern.ends_with("/stream") {

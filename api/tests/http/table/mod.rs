@@ -62,6 +62,7 @@ codes! {
     lock_held: 409 "lock_held" true,
     conflict: 409 "conflict" false,
     invalid: 422 "invalid" false,
+    range_not_satisfiable: 416 "range_not_satisfiable" false,
     position_expired: 410 "position_expired" false,
     rate_limited: 429 "rate_limited" true,
     overloaded: 429 "overloaded" true,
@@ -274,7 +275,8 @@ async fn a_head_is_refused_like_a_get() {
     let node = world.node(ApiConfig::default());
     let before = node.replica.state();
     for mut case in cases(world).await {
-        if case.ask.method != "GET" || !matches!(case.fault, Fault::Nothing) {
+        // A HEAD has no ranges.
+        if case.ask.method != "GET" || case.status == 416 || !matches!(case.fault, Fault::Nothing) {
             continue;
         }
         case.ask.method = "HEAD".to_owned();

@@ -68,8 +68,8 @@ const FLAWS: [Flaw; 9] = [
         status: 413,
         code: "too_large",
         put: |ask| match ask.body {
-            Some(_) => ask.header("content-length", "4194305"),
-            None => ask.body("{}").header("content-length", "4194305"),
+            Some(_) => ask.header("content-length", "104857601"),
+            None => ask.body("{}").header("content-length", "104857601"),
         },
     },
     Flaw {

@@ -42,7 +42,9 @@ pub(super) async fn routes(world: &World) -> Vec<Route> {
             let parameter = resolved(document, parameter);
             (parameter["in"].as_str().unwrap(), parameter["name"].as_str().unwrap())
         });
-        let body = operation.get("requestBody");
+        let body = operation
+            .get("requestBody")
+            .filter(|body| body["content"].get("application/json").is_some());
         Route {
             method,
             pattern,
@@ -96,7 +98,7 @@ impl Route {
 
     /// It is told to others and not stored.
     pub(super) fn is_passing(&self) -> bool {
-        self.method == "PUT" && ["/v1/presence", "/v1/rooms/{room}/typing"].contains(&self.pattern)
+        !self.is_read() && ["/v1/files/{file}/link", "/v1/presence", "/v1/rooms/{room}/typing"].contains(&self.pattern)
     }
 
     /// A command of the log: conditions are held against it.

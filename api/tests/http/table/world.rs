@@ -34,6 +34,8 @@ pub(super) struct World {
     pub(super) late: u64,
     /// The number of a report.
     pub(super) report: u64,
+    /// The id of a text of ann's that nothing names.
+    pub(super) file: String,
 }
 
 /// The same for all tests of a process: it is only looked at, and copied.
@@ -105,6 +107,7 @@ impl World {
         let reports = done(&node, "", "GET", "/v1/reports", Value::Null).await;
         let report = reports["reports"][0]["report"].as_u64().unwrap();
 
+        let file = done(&node, "ann", "POST", "/v1/files", json!("tea")).await;
         let held = acquire(&node, "held", 3_600_000).await;
         let late = acquire(&node, "late", 100).await;
         let free = acquire(&node, "free", 1000).await;
@@ -152,6 +155,7 @@ impl World {
             held,
             late,
             report,
+            file: file["id"].as_str().unwrap().to_owned(),
         }
     }
 }

@@ -119,6 +119,7 @@ async fn read_message(
         reply_to: None,
         thread: None,
         mentions: None,
+        files: Vec::new(),
         count: 0,
         edited_at: None,
         redacted_at: None,

@@ -144,7 +144,7 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
 }
 
 /// `1.5 GiB`.
-fn size(bytes: u64) -> String {
+pub(super) fn size(bytes: u64) -> String {
     let mut value = bytes as f64;
     for unit in ["bytes", "KiB", "MiB", "GiB"] {
         if value < 1024.0 {

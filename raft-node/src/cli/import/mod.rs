@@ -69,7 +69,8 @@ Reads what `quorate export` wrote, and anything else with one message a line:
 A line may also have kind, client_id, attributes, mentions, seq, and in reply_to and thread the
 seq of an earlier line. Into an empty room an export also keeps its seqs, if it began with the first message.
 The room is created (public) if it is missing, and so are the users. A redacted message
-becomes one with an empty text, so that those behind it keep their seqs.
+becomes one with an empty text, so that those behind it keep their seqs. Messages come without
+their files, whose bytes are in no export: `quorate backup` has them.
 
 The whole file is checked first: a line that is no message is named, and nothing is imported.
 An import that was interrupted is simply run again: it looks how far the room is and goes on

@@ -149,6 +149,7 @@ mod tests {
             reply_to: None,
             thread: None,
             mentions: None,
+            files: Vec::new(),
             count: 0,
             edited_at: None,
             redacted_at: None,

@@ -5,6 +5,7 @@ use bincode::{Decode, Encode};
 use crate::codec::{self, DecodeError, Kind};
 use crate::entity::{Member, Message, Room, User};
 use crate::event::{Event, Topic};
+use crate::files::File;
 use crate::ids::{Epoch, FencingToken, LockId, Revision, Seq};
 use crate::journal::Touched;
 use crate::rejection::Rejection;
@@ -71,6 +72,7 @@ responses! {
     Swept(Swept),
     Changed(Changed),
     Direct(DirectRoom),
+    File(File),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -212,7 +212,7 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
                 [room(&it.room)].into_iter().chain(sender).collect(),
             )
         }
-        Command::SendMessages(_) | Command::React(_) => return None,
+        Command::SendMessages(_) | Command::AddFile(_) | Command::React(_) => return None,
         Command::PutData(_)
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
@@ -227,6 +227,7 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
         | Command::TrimJournal(_)
         | Command::KeepPlace(_)
         | Command::TrimRoom(_)
+        | Command::SweepFiles(_)
         | Command::AdvanceRedactions(_)
         | Command::KeepAudit(_)
         | Command::NoteAudit(_) => return None,

@@ -25,6 +25,7 @@ pub(crate) struct MessageRowRef<'a> {
     pub(crate) thread: Since<4, Option<Seq>>,
     pub(crate) mentions: Since<4, Option<&'a str>>,
     pub(crate) count: Since<4, u64>,
+    pub(crate) files: Since<4, &'a [u8]>,
 }
 
 impl<'a> MessageRowRef<'a> {
@@ -50,6 +51,7 @@ impl<'a> MessageRowRef<'a> {
             thread: self.thread.0,
             mentions: self.mentions.0,
             count: self.count.0,
+            files: self.files.0,
         }
     }
 }
@@ -99,6 +101,7 @@ mod tests {
                 thread: Since(thread.map(Seq)),
                 mentions: Since(mentions),
                 count: Since(count),
+                files: Since(vec![7; (count % 3) as usize]),
             }
         }
     }

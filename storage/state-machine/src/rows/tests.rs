@@ -54,6 +54,7 @@ fn message(text: Option<&str>) -> MessageRow {
         redacted_at_ms: None,
         thread: Since(None),
         mentions: Since(None),
+        files: Since(Vec::new()),
         count: Since(0),
     }
 }
@@ -316,7 +317,7 @@ fn rows_of_version_4() {
             count: Since(4),
             ..message(Some("hi"))
         },
-        "1804fb2c0102fb2d01010701610474657874010163010401027b7d010268690105000103010361206204",
+        "1804fb2c0102fb2d01010701610474657874010163010401027b7d01026869010500010301036120620400",
     );
     let mut speakers = [None; SPEAKERS_MAX];
     speakers[0] = Some(Speaker {

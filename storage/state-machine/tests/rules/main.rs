@@ -5,6 +5,7 @@
 
 mod bounds;
 mod costs;
+mod files;
 mod format_1;
 mod line;
 mod locks;

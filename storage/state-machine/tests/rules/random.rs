@@ -85,6 +85,7 @@ fn message() -> impl Strategy<Value = NewMessage> {
                 attributes: attributes.filter(|text| text != "[]"),
                 sender,
                 sent_at_ms,
+                files: Since(Vec::new()),
                 thread: Since(thread),
                 mentions: Since(match (thread, mentions) {
                     (Some(_), Mentions::Room) => Mentions::Nobody,

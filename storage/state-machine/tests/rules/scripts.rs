@@ -28,6 +28,7 @@ use quorate_state_machine::{
     UnlinkIdentity, UpdateRoom, UpdateUser, UserId, UserRole, WaiterId, WhoAmI, journal, retention,
 };
 
+use crate::files;
 use crate::line::{Line, Part};
 use crate::show;
 use crate::world::World;
@@ -603,6 +604,11 @@ fn command(verb: &str, part: &mut Part, more: &mut [Part]) -> Command {
             next: Seq(word(part).parse().unwrap()),
             redacted: part.number("redacted").unwrap_or_default(),
         }),
+        "upload" => {
+            let (id, content) = (word(part).parse().unwrap(), word(part));
+            files::upload(id, &content, part.number("quota").unwrap_or(u64::MAX))
+        }
+        "sweep-files" => quorate_state_machine::SweepFiles.into(),
         "report" => Command::ReportMessage(ReportMessage {
             room: word(part),
             seq: Seq(word(part).parse().unwrap()),
@@ -793,6 +799,12 @@ fn message(part: &mut Part) -> NewMessage {
         sent_at_ms: part.number("sent_at"),
         thread: Since(part.number("thread").map(Seq)),
         mentions: Since(mentions(part).unwrap_or_default()),
+        files: Since(
+            names(part, "files")
+                .iter()
+                .map(|id| files::id(id.parse().unwrap()))
+                .collect(),
+        ),
     }
 }
 
@@ -982,6 +994,12 @@ fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<V
                 lines
             })
         }
+        "file" => {
+            let answered = world.query(caller, files::get(word(part).parse().unwrap()));
+            let how = if answered.as_admin { " as an admin" } else { "" };
+            show::answer(&answered, |found| vec![format!("{}{how}", show::file(&found.file))])
+        }
+        "contents" => vec![format!("kept: {:?}", files::kept(world))],
         "pins" => {
             let answered = world.query(caller, ListPins { room: word(part) });
             show::answer(&answered, |pins| pins.iter().map(show::pinned).collect())

@@ -7,6 +7,7 @@ use quorate_state_machine::apply::{
     VersionRaised,
 };
 use quorate_state_machine::audit::Record;
+use quorate_state_machine::files::{File, unpack};
 use quorate_state_machine::{
     Answered, Event, EventBody, FencingToken, Listed, Lock, LockWait, Member, Message, MessageRevision, News, NewsBody,
     NewsPage, Outcome, PageEnds, Pinned, Position, Reaction, Rejection, Revision, Role, Room, RoomChangeBody,
@@ -58,6 +59,7 @@ fn response(response: &Response) -> String {
         Response::Direct(DirectRoom { room, created }) => {
             format!("{}{}", if *created { "made " } else { "" }, self::room(room))
         }
+        Response::File(added) => file(added),
         Response::Changed(Changed) => "changed".to_owned(),
         Response::Swept(Swept { more }) => if *more { "swept …" } else { "swept" }.to_owned(),
         Response::Sent(Sent {
@@ -166,6 +168,14 @@ fn unread(unread: &Unread) -> String {
     } = unread;
     let muted = if *muted { " muted" } else { "" };
     format!("read={read} unread={unread} mentions={mentions} of {last_seq}{muted}")
+}
+
+pub(crate) fn file(file: &File) -> String {
+    format!(
+        "file {} of {} bytes",
+        u128::from_be_bytes(file.id.0),
+        file.content.bytes
+    )
 }
 
 pub(crate) fn thread(thread: &Thread) -> String {
@@ -324,6 +334,12 @@ pub(crate) fn message(message: &Message) -> String {
     optional(&mut line, "redacted_at", message.redacted_at_ms);
     optional(&mut line, "thread", message.thread.0);
     optional(&mut line, "mentions", message.mentions.0.as_ref());
+    line.extend(
+        unpack(&message.files.0)
+            .unwrap()
+            .iter()
+            .map(|one| format!(" [{}]", file(one))),
+    );
     optional(&mut line, "count", Some(message.count.0).filter(|count| *count > 0));
     line
 }

@@ -22,6 +22,7 @@ fn message(seq: u64, text: &str, reply_to: Option<u64>) -> Message {
         reply_to,
         thread: None,
         mentions: None,
+        files: Vec::new(),
         count: 0,
         edited_at: None,
         redacted_at: None,

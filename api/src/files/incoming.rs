@@ -1,0 +1,111 @@
+//! The body of an upload on its way to the store: bounded in size and pace, and never whole in memory.
+
+use std::io;
+use std::time::Duration;
+
+use axum::body::Body;
+use bytes::Bytes;
+use futures::StreamExt;
+use http_body_util::BodyExt;
+use quorate_state_machine::Code;
+use quorate_state_machine::contents::{Content, Digest};
+use sha2::{Digest as _, Sha256};
+use tokio::time::Instant;
+
+use crate::config::Limits;
+use crate::file_store::{FileStore, PutError};
+use crate::problem::{Kind, Problem};
+
+/// What is kept to tell the type. A camera writes much before a picture's size.
+const HEAD_BYTES: usize = 256 << 10;
+/// So many bytes must come in each [`Limits::body_read_timeout`] of waiting, else 408.
+const STRETCH_BYTES: u64 = 32 << 10;
+
+pub(crate) struct Incoming<'a> {
+    body: &'a mut Body,
+    limits: &'a Limits,
+    quota_left_bytes: u64,
+    bytes: u64,
+    /// For the present stretch. Time that the store takes is not the sender's.
+    waited: Duration,
+    pub(crate) head: Vec<u8>,
+    refused: Option<Problem>,
+}
+
+impl<'a> Incoming<'a> {
+    pub(crate) fn new(body: &'a mut Body, limits: &'a Limits, quota_left_bytes: u64) -> Self {
+        Self {
+            body,
+            limits,
+            quota_left_bytes,
+            bytes: 0,
+            waited: Duration::ZERO,
+            head: Vec::new(),
+            refused: None,
+        }
+    }
+
+    pub(crate) async fn store(&mut self, store: &dyn FileStore) -> Result<Content, Problem> {
+        let pieces = futures::stream::try_unfold(&mut *self, |this| async move {
+            match this.piece().await {
+                Ok(piece) => Ok(piece.map(|piece| (piece, this))),
+                Err(problem) => {
+                    this.refused = Some(problem);
+                    Err(io::Error::other("the upload was refused"))
+                }
+            }
+        });
+        let stored = store.put(pieces.boxed()).await;
+        self.refused.take().map_or(Ok(()), Err)?;
+        stored.map_err(|error| match error {
+            PutError::Source(error) => Problem::internal(format!("failed to store the file: {error}"), false),
+            PutError::Replica(error) => Problem::from_replica(error, true, ""),
+        })
+    }
+
+    /// What it is, without storing it.
+    pub(crate) async fn measure(&mut self) -> Result<Content, Problem> {
+        let mut hash = Sha256::new();
+        while let Some(piece) = self.piece().await? {
+            hash.update(&piece);
+        }
+        Ok(Content {
+            digest: Digest(hash.finalize().into()),
+            bytes: self.bytes,
+        })
+    }
+
+    async fn piece(&mut self) -> Result<Option<Bytes>, Problem> {
+        let (began, time) = (
+            Instant::now(),
+            self.limits.body_read_timeout.saturating_sub(self.waited),
+        );
+        let frame = tokio::time::timeout(time, self.body.frame()).await;
+        let Some(frame) = frame.map_err(|_| Problem::new(Kind::BodyTimeout, "the file came too slowly"))? else {
+            return Ok(None);
+        };
+        let frame = frame.map_err(|error| Problem::bad_request(format!("failed to read the body: {error}")))?;
+        let piece = frame.into_data().unwrap_or_default();
+        let stretch = self.bytes / STRETCH_BYTES;
+        self.bytes += piece.len() as u64;
+        self.waited = match self.bytes / STRETCH_BYTES > stretch {
+            true => Duration::ZERO,
+            false => self.waited + began.elapsed(),
+        };
+        check_size(self.bytes, self.limits)?;
+        if self.bytes > self.quota_left_bytes {
+            let detail = format!("over your quota: {} bytes are left", self.quota_left_bytes);
+            return Err(Problem::new(Kind::Refused(Code::Conflict), detail));
+        }
+        self.head
+            .extend_from_slice(&piece[..piece.len().min(HEAD_BYTES - self.head.len())]);
+        Ok(Some(piece))
+    }
+}
+
+pub(crate) fn check_size(bytes: u64, limits: &Limits) -> Result<(), Problem> {
+    match limits.file_bytes_max {
+        bytes_max if bytes > bytes_max => Err(Problem::too_large(format!("a file has at most {bytes_max} bytes"))),
+        _ => Ok(()),
+    }
+}

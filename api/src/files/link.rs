@@ -1,0 +1,84 @@
+//! Links for `<img>` and `<video>`, which send no token. A link names a user and a time, signed with a key in the file's
+//! row: every node can check it, and making one writes nothing.
+
+use std::fmt;
+
+use aws_lc_rs::{constant_time, hmac};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use quorate_state_machine::UserId;
+use quorate_state_machine::files::LinkKey;
+
+use crate::params::number;
+
+/// The route that takes links.
+pub(crate) const ROUTE: &str = "/v1/files/{file}";
+const GOOD_FOR_S: u64 = 15 * 60;
+
+pub(crate) struct Link {
+    pub(crate) user: UserId,
+    /// By the nodes' wall clocks: the replicated one stands still while a cluster is down.
+    pub(crate) expires_s: u64,
+    signature: Vec<u8>,
+}
+
+impl Link {
+    pub(crate) fn new(key: &LinkKey, user: UserId) -> Self {
+        Self::signed(key, user, now_s() + GOOD_FOR_S)
+    }
+
+    fn signed(key: &LinkKey, user: UserId, expires_s: u64) -> Self {
+        let key = hmac::Key::new(hmac::HMAC_SHA256, &key.0);
+        let signature = hmac::sign(&key, format!("{user}.{expires_s}").as_bytes())
+            .as_ref()
+            .to_vec();
+        Self {
+            user,
+            expires_s,
+            signature,
+        }
+    }
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.splitn(3, '.');
+        Some(Self {
+            user: UserId(number(parts.next()?)?),
+            expires_s: number(parts.next()?)?,
+            signature: URL_SAFE_NO_PAD.decode(parts.next()?).ok()?,
+        })
+    }
+
+    pub(crate) fn is_good(&self, key: &LinkKey) -> bool {
+        let expected = Self::signed(key, self.user, self.expires_s).signature;
+        constant_time::verify_slices_are_equal(&expected, &self.signature).is_ok() && self.left_s() > 0
+    }
+
+    pub(crate) fn left_s(&self) -> u64 {
+        self.expires_s.saturating_sub(now_s())
+    }
+}
+
+impl fmt::Display for Link {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{}.{}.{}",
+            self.user,
+            self.expires_s,
+            URL_SAFE_NO_PAD.encode(&self.signature)
+        )
+    }
+}
+
+/// Whether a link says who asks.
+pub(crate) fn is_in(route: &str, query: Option<&str>) -> bool {
+    route == ROUTE
+        && query
+            .unwrap_or_default()
+            .split('&')
+            .any(|pair| pair.starts_with("link="))
+}
+
+fn now_s() -> u64 {
+    u64::try_from(jiff::Timestamp::now().as_second()).unwrap_or_default()
+}

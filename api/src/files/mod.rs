@@ -1,0 +1,50 @@
+//! Files between HTTP and the store of their bytes. `routes::files` has the paths.
+
+pub(crate) mod incoming;
+pub(crate) mod link;
+pub(crate) mod pictures;
+pub(crate) mod serving;
+pub(crate) mod shares;
+pub(crate) mod sniff;
+
+use quorate_client::wire;
+use quorate_state_machine::files::{File, unpack};
+
+use self::pictures::Pictures;
+use self::shares::Shares;
+use crate::config::Limits;
+
+/// What all requests for files share.
+pub(crate) struct Files {
+    pub(crate) uploads: Shares,
+    pub(crate) downloads: Shares,
+    pub(crate) pictures: Pictures,
+}
+
+impl Files {
+    pub(crate) fn new(limits: &Limits) -> Self {
+        Self {
+            uploads: Shares::of(limits.uploads_max, "uploads"),
+            downloads: Shares::of(limits.downloads_max, "downloads"),
+            pictures: Pictures::new(),
+        }
+    }
+}
+
+pub(crate) fn shown(file: File) -> wire::File {
+    let (width, height) = file.pixels.unzip();
+    wire::File {
+        id: file.id.to_string(),
+        bytes: file.content.bytes,
+        type_: file.media_type,
+        digest: file.content.digest.to_string(),
+        name: file.name,
+        width,
+        height,
+    }
+}
+
+/// As with attributes, what cannot be read must not spoil the whole page.
+pub(crate) fn of_message(packed: &[u8]) -> Vec<wire::File> {
+    unpack(packed).unwrap_or_default().into_iter().map(shown).collect()
+}

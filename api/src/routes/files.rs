@@ -1,0 +1,271 @@
+//! Files: upload, download, and links.
+
+use axum::body::Body;
+use axum::response::Response;
+use bytes::Bytes;
+use futures::StreamExt;
+use http::{HeaderValue, Method, StatusCode, header};
+use quorate_client::wire;
+use quorate_state_machine::files::{File, LinkKey, Readable};
+use quorate_state_machine::{AddFile, Code, FileId, GetFile, MayUpload, UserId, fields};
+use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::Table;
+use crate::asking::{Read, latest};
+use crate::body::Streamed;
+use crate::file_store::SharedFileStore;
+use crate::files::incoming::{self, Incoming};
+use crate::files::link::{self, Link};
+use crate::files::pictures::{self, SIDE_MAX, Size};
+use crate::files::serving::Served;
+use crate::files::{self, sniff};
+use crate::operation::{Operation, Parameter};
+use crate::params::{Params, number};
+use crate::places::Class;
+use crate::problem::{Kind, Problem};
+use crate::rate_key::RateKey;
+use crate::replica::Level;
+use crate::reply::{self, With};
+use crate::request::{Call, ReadIntent};
+use crate::time::format_ms;
+use crate::{checks, front, headers};
+
+const NAME: Parameter = Parameter::optional(
+    "name",
+    || json!({"type": "string", "minLength": 1, "maxLength": 255, "format": "quorate-file-name"}),
+    "What readers see: 1 to 255 bytes without control characters, slashes and backslashes.",
+);
+const WIDTH: Parameter = Parameter::optional("width", side, "A picture that is at most so many pixels wide.");
+const HEIGHT: Parameter = Parameter::optional("height", side, "A picture that is at most so many pixels high.");
+const LINK: Parameter = Parameter::optional(
+    "link",
+    || json!({"type": "string", "format": "quorate-link"}),
+    "In the place of a token, as `linkFile` made it.",
+);
+
+fn side() -> Value {
+    json!({"type": "integer", "minimum": 1, "maximum": SIDE_MAX})
+}
+
+pub(super) fn routes(table: Table) -> Table {
+    const ID: &str = "The file's id.";
+    let link = Operation {
+        method: Method::POST,
+        ..Operation::passing("/v1/files/{file}/link", "linkFile", "Make a link that needs no token")
+    };
+    table
+        .section("Files")
+        .add(
+            Operation::post("/v1/files", "uploadFile", "Upload a file")
+                .about("The body is the file. It is removed when no message and no avatar has named it for a day.")
+                .query(&[NAME])
+                .created::<wire::File>()
+                .streamed()
+                .errors(&[Code::Conflict]),
+            upload,
+        )
+        .add(
+            Operation::read(
+                link::ROUTE,
+                "getFile",
+                "Read a file, a part of it, or a smaller picture",
+            )
+            .about("For its sender, for readers of a message that names it, and for all if it is an avatar.")
+            .segment::<wire::schema::FileId>("file", ID)
+            .query(&[WIDTH, HEIGHT, LINK])
+            .errors(&[Code::Forbidden, Code::Invalid])
+            .file(),
+            download,
+        )
+        .add(
+            link.about("Good on every node for 15 minutes, as long as the caller may read the file.")
+                .segment::<wire::schema::FileId>("file", ID)
+                .errors(&[Code::Forbidden])
+                .answers::<wire::FileLink>(200),
+            make_link,
+        )
+}
+
+async fn upload(call: Call) -> Result<Response, Problem> {
+    let (app, limits) = (&call.app, &call.app.limits);
+    let streamed: &Streamed = call.parts.extensions.get().expect("the operation says so");
+    let bytes = streamed.declared_bytes.unwrap_or(0);
+    incoming::check_size(bytes, limits)?;
+    let params = call.params()?;
+    let name = params.get("name");
+    checks::optional(name, fields::file_name)?;
+    let quota_bytes = Some(limits.file_quota_bytes)
+        .filter(|quota| *quota > 0)
+        .unwrap_or(u64::MAX);
+    let asked = MayUpload {
+        bytes,
+        quota_bytes,
+        idempotency_key: headers::idempotency_key(&call.parts.headers)?,
+        now_ms: app.replica.status().elapsed_ms,
+    };
+    let allowance = call.read(fresh_intent(&call)?, asked).await?.answer;
+    let _share = app.files.uploads.take(allowance.user)?;
+
+    let mut body = streamed.body.lock().await;
+    let mut incoming = Incoming::new(&mut body, limits, allowance.bytes);
+    let content = match allowance.is_repeated {
+        true => incoming.measure().await?,
+        false => incoming.store(&*store(&call)?).await?,
+    };
+    let head = incoming.head;
+    let sniffed = tokio::task::spawn_blocking(move || {
+        let media_type = sniff::media_type(&head);
+        (media_type, pictures::size_of(&head, media_type))
+    });
+    let (media_type, pixels) = sniffed.await.unwrap_or((sniff::UNKNOWN, None));
+
+    // Only now, because the request's time counts from the last byte.
+    let mut intent = call.write_intent_of(&params)?;
+    intent.set_body_stand_in(Bytes::copy_from_slice(&content.digest.0));
+    let command = AddFile {
+        file: File {
+            id: FileId(rand::random()),
+            content,
+            media_type: media_type.to_owned(),
+            name: name.map(str::to_owned),
+            pixels,
+        },
+        link_key: LinkKey(rand::random()),
+        quota_bytes,
+        is_stored: !allowance.is_repeated,
+    };
+    let committed = call.write(intent, command).await?;
+    let file = files::shown(committed.done.clone());
+    let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("digits are ASCII");
+    Ok(reply::json(StatusCode::CREATED, &file)?
+        .with(header::ETAG, tag)
+        .with_location(&call.location_of(&file.id))
+        .with_commit(&committed))
+}
+
+async fn download(call: Call) -> Result<Response, Problem> {
+    let (app, params) = (&call.app, call.params()?);
+    let (intent, id, frame) = (call.read_intent(&params)?, file_in_path(&call)?, frame(&params)?);
+    let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is not one that a node has made"));
+    let link = params.get("link").map(parse).transpose()?;
+    let deadline = latest(intent.options.deadline);
+    let read = match &link {
+        Some(link) => by_link(&call, intent, id, link).await?,
+        None => {
+            call.read(
+                intent,
+                GetFile {
+                    file: id,
+                    on_behalf_of: None,
+                },
+            )
+            .await?
+        }
+    };
+    let Readable { file, reader, .. } = read.answer;
+    let held = (app.places.take(Class::Download)?, app.files.downloads.take(reader)?);
+    let store = store(&call)?;
+    let mut served = Served {
+        tag: file.content.digest.to_string(),
+        bytes: file.content.bytes,
+        media_type: &file.media_type,
+        name: file.name.as_deref(),
+        link: link.as_ref(),
+    };
+    let smaller = match frame {
+        Some(frame) => app.files.pictures.smaller(&*store, &file, frame).await?,
+        None => None,
+    };
+    if let Some(smaller) = &smaller {
+        // By its bytes: another build may make other ones.
+        served.tag = format!("{:032x}", xxh3_128(&smaller.bytes));
+        served.bytes = smaller.bytes.len() as u64;
+        (served.media_type, served.name) = (smaller.media_type, None);
+    }
+    let (mut response, range) = served.answer(&call.parts)?;
+    match smaller {
+        _ if range.is_empty() => {}
+        Some(smaller) => *response.body_mut() = smaller.bytes.slice(range.start as usize..range.end as usize).into(),
+        None => {
+            let pieces = tokio::time::timeout_at(deadline, store.get(file.content, range))
+                .await
+                .map_err(|_| Problem::new(Kind::NotReady, "the file did not come in time"))?
+                .map_err(|error| Problem::from_replica(error, true, ""))?;
+            *response.body_mut() = Body::from_stream(pieces.inspect(move |_| {
+                let _until_the_end = &held;
+            }));
+        }
+    }
+    Ok(response.with_position(read.position))
+}
+
+/// All refusals are the same: a made-up link must not tell who may read what.
+async fn by_link(call: &Call, intent: ReadIntent, file: FileId, link: &Link) -> Result<Read<Readable>, Problem> {
+    let asked = GetFile {
+        file,
+        on_behalf_of: Some(link.user),
+    };
+    match call.read(intent.of_the_node(), asked).await {
+        Ok(read) if link.is_good(&read.answer.link_key) => {
+            let user = (link.user != UserId::ROOT).then_some(RateKey::User(link.user));
+            front::check_rate(&call.app, user.as_ref())?;
+            Ok(read)
+        }
+        Err(problem) if !matches!(problem.refused_for(), Some(Code::NotFound | Code::Forbidden)) => Err(problem),
+        _ => {
+            front::check_rate(&call.app, Some(&RateKey::Nobody))?;
+            Err(Problem::forbidden("the link is wrong, or not good any more"))
+        }
+    }
+}
+
+async fn make_link(call: Call) -> Result<Response, Problem> {
+    let (intent, file) = (fresh_intent(&call)?, file_in_path(&call)?);
+    let read = call
+        .read(
+            intent,
+            GetFile {
+                file,
+                on_behalf_of: None,
+            },
+        )
+        .await?;
+    let link = Link::new(&read.answer.link_key, read.answer.reader);
+    let shown = wire::FileLink {
+        url: format!("/v1/files/{file}?link={link}"),
+        expires_at: format_ms(link.expires_s * 1000),
+    };
+    Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
+}
+
+/// For the read of a `POST`, which takes no conditions.
+fn fresh_intent(call: &Call) -> Result<ReadIntent, Problem> {
+    let mut intent = call.passing_intent()?;
+    intent.options.level = Level::Linearizable;
+    Ok(intent)
+}
+
+fn store(call: &Call) -> Result<SharedFileStore, Problem> {
+    call.app
+        .replica
+        .files()
+        .ok_or_else(|| Problem::new(Kind::NotReady, "this node keeps no files"))
+}
+
+fn file_in_path(call: &Call) -> Result<FileId, Problem> {
+    call.name("file")?.parse().map_err(Problem::refused)
+}
+
+/// What a smaller picture must fit into, if one is asked for.
+fn frame(params: &Params) -> Result<Option<Size>, Problem> {
+    let side = |name| match params.get(name) {
+        None => Ok(SIDE_MAX),
+        Some(text) => number(text)
+            .and_then(|side| u32::try_from(side).ok())
+            .filter(|side| (1..=SIDE_MAX).contains(side))
+            .ok_or_else(|| Problem::bad_request(format!("{name} must be a number from 1 to {SIDE_MAX}"))),
+    };
+    let frame = (side("width")?, side("height")?);
+    Ok(params.get("width").or(params.get("height")).map(|_| frame))
+}

@@ -1,0 +1,71 @@
+//! The Rust client, over sockets.
+
+use quorate_api::ApiConfig;
+use quorate_api::replica::ReplicaError;
+use quorate_client::wire::Post;
+use quorate_client::{Client, Level, Options, PageFrom, Upload};
+use serde_json::json;
+
+use super::ANN;
+use crate::caller::Node;
+use crate::sockets::Served;
+
+fn client(served: &Served) -> Client {
+    Client::new(&[format!("http://{}", served.addr)], Options::default()).unwrap()
+}
+
+#[tokio::test]
+async fn a_broken_upload_begins_again_and_a_broken_download_goes_on() {
+    let served = Served::start(|_| {}).await;
+    let (client, store) = (client(&served), &served.replica.files);
+    let bytes: Vec<u8> = (0..500_000_u32).flat_map(u32::to_le_bytes).collect();
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("a b+c.bin");
+    std::fs::write(&path, &bytes).unwrap();
+    *store.put_fault.lock().unwrap() = Some(ReplicaError::NotReady("no majority".to_owned()));
+    let file = client.upload(&Upload::of_path(path).await.unwrap()).await.unwrap();
+    assert_eq!(file.name.as_deref(), Some("a b+c.bin"));
+
+    *store.get_fault.lock().unwrap() = Some(20);
+    assert!(client.download(&file.id).await.unwrap().into_vec().await.unwrap() == bytes);
+    assert!(store.asked.lock().unwrap().last().unwrap().start > 0);
+}
+
+#[tokio::test]
+async fn a_refusal_arrives_while_the_file_is_still_being_sent() {
+    let served = Served::start(|limits| limits.file_bytes_max = 10).await;
+    let refused = client(&served).upload(&Upload::of_bytes(vec![0; 40 << 20])).await;
+    assert_eq!(refused.unwrap_err().code(), Some("too_large"));
+}
+
+#[tokio::test]
+async fn files_come_through_every_door_and_are_shown_with_their_messages() {
+    let served = Served::start(|_| {}).await;
+    let (client, node) = (
+        client(&served),
+        Node::over(served.replica.clone(), ApiConfig::default()),
+    );
+    node.post("/v1/users", json!({"user": "ann"})).await.expect(201);
+    node.post("/v1/rooms", json!({"room": "den", "kind": "group", "members": ["ann"]}))
+        .await
+        .expect(201);
+    let start = node.ask("GET", "/v1/overview", &[ANN]).await.json();
+    let files = [client.upload(&Upload::of_bytes("")).await.unwrap()];
+    let mut post = Post::new("");
+    post.files.push(files[0].id.clone());
+    client.post("den", &post).await.unwrap();
+    client.post_batch("den", vec![post.clone().into()]).await.unwrap();
+    let socket = client.socket();
+    socket.post("den", post).await.unwrap();
+
+    let page = client
+        .history("den", &PageFrom::Newest, 10, Level::Linearizable)
+        .await
+        .unwrap();
+    assert_eq!(page.messages.iter().filter(|message| message.files == files).count(), 3);
+    let sync = format!("/v1/sync?position={}", start["position"].as_str().unwrap());
+    for (path, times) in [("/v1/overview", 1), ("/v1/rooms/den/messages/1", 1), (&sync, 3)] {
+        let shown = node.ask("GET", path, &[ANN]).await.expect(200).json().to_string();
+        assert_eq!(shown.matches(&files[0].digest).count(), times, "{shown}");
+    }
+}

@@ -1,0 +1,21 @@
+//! Files. Who may read one, and when it goes, is tested with the rules.
+
+mod client;
+mod pictures;
+mod serving;
+pub(crate) mod store;
+mod uploads;
+
+use axum::body::Body;
+use serde_json::Value;
+
+use crate::caller::Node;
+
+const ANN: (&str, &str) = ("x-quorate-user", "ann");
+const BOB: (&str, &str) = ("x-quorate-user", "bob");
+
+/// By ann: the file's path, and the file.
+async fn upload(node: &Node, bytes: impl Into<Body>) -> (String, Value) {
+    let reply = node.send("POST", "/v1/files", &[ANN], bytes).await.expect(201);
+    (reply.header("location").to_owned(), reply.json())
+}

@@ -1,0 +1,77 @@
+//! Smaller pictures.
+
+use std::io::Cursor;
+
+use image::{DynamicImage, ImageFormat, Rgb, RgbImage};
+use serde_json::json;
+
+use super::upload;
+use crate::caller::Node;
+
+/// 80 by 40: white on the left, black on the right.
+fn picture(format: ImageFormat) -> Vec<u8> {
+    let pixels = RgbImage::from_fn(80, 40, |x, _| Rgb([if x < 40 { 255 } else { 0 }; 3]));
+    let mut out = Cursor::new(Vec::new());
+    DynamicImage::from(pixels).write_to(&mut out, format).unwrap();
+    out.into_inner()
+}
+
+async fn smaller(node: &Node, path: &str, query: &str) -> RgbImage {
+    let reply = node.get(&format!("{path}?{query}")).await.expect(200);
+    let format = image::guess_format(&reply.body).unwrap();
+    assert_eq!(reply.header("content-type"), format.to_mime_type());
+    image::load_from_memory(&reply.body).unwrap().into_rgb8()
+}
+
+#[tokio::test]
+async fn each_kind_is_made_to_fit_once_and_never_larger() {
+    for format in [ImageFormat::Jpeg, ImageFormat::Png, ImageFormat::WebP, ImageFormat::Gif] {
+        let node = Node::furnished().await;
+        let (path, file) = upload(&node, picture(format)).await;
+        assert_eq!(
+            json!([file["type"], file["width"], file["height"]]),
+            json!([format.to_mime_type(), 80, 40])
+        );
+        for (query, size) in [
+            ("width=20", (20, 10)),
+            ("width=20", (20, 10)),
+            ("width=20&height=4", (8, 4)),
+        ] {
+            assert_eq!(smaller(&node, &path, query).await.dimensions(), size);
+        }
+        assert_eq!(node.replica.files.asked.lock().unwrap().len(), 2);
+        assert_eq!(node.get(&format!("{path}?width=500")).await.body, picture(format));
+    }
+}
+
+#[tokio::test]
+async fn a_photo_is_turned_as_its_camera_says() {
+    let node = Node::furnished().await;
+    let jpeg = picture(ImageFormat::Jpeg);
+    let quarter_turn = b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
+    let (path, file) = upload(&node, [&jpeg[..2], quarter_turn, &jpeg[2..]].concat()).await;
+    assert_eq!(json!([file["width"], file["height"]]), json!([40, 80]));
+    let small = smaller(&node, &path, "width=10").await;
+    assert_eq!(small.dimensions(), (10, 20));
+    assert!(small[(8, 1)][0] > 200 && small[(1, 18)][0] < 50);
+}
+
+#[tokio::test]
+async fn huge_and_damaged_pictures_are_only_served_as_they_are() {
+    let node = Node::furnished().await;
+    let mut huge = picture(ImageFormat::Gif);
+    huge[6..10].fill(0x7f);
+    let huge_inside =
+        b"RIFF\x28\0\0\0WEBPVP8X\x0a\0\0\0\0\0\0\0\x63\0\0\x63\0\0VP8 \x0a\0\0\0\0\0\0\x9d\x01\x2a\xff\x3f\xff\x3f";
+    let cut = picture(ImageFormat::Png)[..60].to_vec();
+    for (bytes, why) in [
+        (huge, "too large"),
+        (huge_inside.to_vec(), "too large"),
+        (cut, "damaged"),
+    ] {
+        let (path, _) = upload(&node, bytes).await;
+        let problem = node.get(&format!("{path}?width=10")).await.problem(422, "invalid");
+        assert!(problem["detail"].as_str().unwrap().contains(why), "{problem}");
+        node.get(&path).await.expect(200);
+    }
+}

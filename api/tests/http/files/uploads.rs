@@ -1,0 +1,91 @@
+//! What an upload is refused for, and when.
+
+use std::io;
+use std::time::Duration;
+
+use axum::body::Body;
+use futures::{StreamExt, stream};
+use quorate_api::ApiConfig;
+use quorate_api::replica::ReplicaError;
+
+use super::{ANN, BOB, upload};
+use crate::caller::Node;
+
+async fn small_node() -> Node {
+    let mut config = ApiConfig::default();
+    let limits = &mut config.limits;
+    (limits.file_bytes_max, limits.file_quota_bytes, limits.uploads_max) = (10, 15, 4);
+    Node::furnished_with(config).await
+}
+
+fn silent() -> Body {
+    Body::from_stream(stream::pending::<io::Result<Vec<u8>>>())
+}
+
+#[tokio::test(start_paused = true)]
+async fn size_quota_and_caller_are_checked_before_the_body_and_while_it_comes() {
+    let node = small_node().await;
+    let post = async |headers: &[(&str, &str)], body: Body| node.send("POST", "/v1/files", headers, body).await;
+    post(&[("x-quorate-user", "nobody")], silent()).await.expect(401);
+    post(&[ANN, ("content-length", "11")], silent()).await.expect(413);
+    post(&[ANN], "eleven byte".into()).await.expect(413);
+    upload(&node, "ten bytes.").await;
+    post(&[ANN, ("content-length", "6")], silent()).await.expect(409);
+    post(&[ANN], "sixsix".into()).await.expect(409);
+    assert_eq!(node.replica.files.contents.lock().unwrap().len(), 1);
+    upload(&node, "five.").await;
+    post(&[BOB], "sixsix".into()).await.expect(201);
+}
+
+#[tokio::test]
+async fn a_repeated_upload_is_the_same_file_also_when_it_has_filled_the_quota() {
+    let node = small_node().await;
+    let headers = [ANN, ("idempotency-key", "k"), ("content-length", "10")];
+    let post = |body: &'static str| node.send("POST", "/v1/files", &headers, body);
+    let first = post("ten bytes.").await.expect(201);
+    let again = post("ten bytes.").await.expect(201);
+    assert_eq!(
+        (again.json(), again.header("idempotency-replayed")),
+        (first.json(), "true")
+    );
+    post("ten others").await.problem(422, "idempotency_mismatch");
+    assert_eq!(node.replica.files.contents.lock().unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn what_no_majority_has_is_no_file() {
+    let node = Node::furnished().await;
+    let before = node.replica.state();
+    *node.replica.files.put_fault.lock().unwrap() = Some(ReplicaError::DiskFull);
+    node.send("POST", "/v1/files", &[ANN], "tea").await.expect(507);
+    let broken = Body::from_stream(stream::iter([Ok("tea"), Err(io::Error::other("gone"))]));
+    node.send("POST", "/v1/files", &[ANN], broken).await.expect(400);
+    assert!(node.replica.state() == before);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upload_may_take_long_but_not_drip() {
+    for (piece_bytes, status) in [(64 << 10, 201), (100, 408)] {
+        let node = Node::furnished().await;
+        let pieces = stream::iter(0..80).then(move |_| async move {
+            tokio::time::sleep(Duration::from_secs(5)).await;
+            io::Result::Ok(vec![0; piece_bytes])
+        });
+        node.send("POST", "/v1/files", &[ANN], Body::from_stream(pieces))
+            .await
+            .expect(status);
+    }
+}
+
+#[tokio::test]
+async fn one_user_does_not_take_all_places() {
+    let node = small_node().await;
+    let mut slow = Box::pin(node.send("POST", "/v1/files", &[ANN], silent()));
+    assert!(futures::poll!(&mut slow).is_pending());
+    node.send("POST", "/v1/files", &[ANN], "a")
+        .await
+        .problem(429, "overloaded");
+    node.send("POST", "/v1/files", &[BOB], "b").await.expect(201);
+    drop(slow);
+    upload(&node, "a").await;
+}

@@ -1,0 +1,269 @@
+//! Files: what is known of an upload. Its bytes lie beside the log, see [`crate::contents`].
+//!
+//! A file's id is random and says nothing of its content. Two uploads of the same bytes are two files, each counted against
+//! its sender's quota, so nobody learns from an answer what others have uploaded.
+
+mod access;
+mod naming;
+mod sweep;
+
+use std::fmt;
+use std::str::FromStr;
+
+use bincode::{Decode, Encode};
+
+pub use self::access::{GetFile, Readable};
+pub(crate) use self::naming::{
+    DroppedRoomRow, FileRoomRow, RoomFileRow, UnnamedRow, change_avatar, drop_room, name_in, release_in,
+};
+pub use self::sweep::{SweepFiles, is_sweep_due};
+use crate::apply::{Again, Context, Done, Replay, Rules, Traits};
+use crate::contents::{self, Content};
+use crate::fields;
+use crate::ids::UserId;
+use crate::journal::Touched;
+use crate::keys::at;
+use crate::query::{Ask, State};
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::rows::Decided;
+use crate::version::FILES;
+use crate::view::View;
+
+pub const MESSAGE_FILES_MAX: usize = 10;
+/// A file that nothing names is kept so long, on the replicated clock.
+pub const UNNAMED_KEPT_MS: u64 = 24 * 3_600_000;
+/// Empty files cost no quota, but rows. One more is refused.
+const USER_FILES_MAX: u64 = 1_000_000;
+/// Well above what the files of one message take in its row.
+const PACKED_BYTES_MAX: usize = 64 << 10;
+
+/// Written in lower-case hex.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct FileId(pub [u8; 16]);
+
+/// Never changes, so a message keeps a copy and a page reads no other row.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct File {
+    pub id: FileId,
+    pub content: Content,
+    pub media_type: String,
+    pub name: Option<String>,
+    /// Width and height of a picture, as it is shown.
+    pub pixels: Option<(u32, u32)>,
+}
+
+/// Signs the links to one file. No client ever sees it.
+#[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct LinkKey(pub [u8; 32]);
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FileRow {
+    file: File,
+    sender: UserId,
+    link_key: LinkKey,
+    /// In how many rooms messages name it.
+    rooms: u64,
+    /// How many users have it as their avatar.
+    avatars: u64,
+    /// Its place in the queue of files that nothing names.
+    goes_ms: Option<u64>,
+}
+
+/// What a user's files take together.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UsageRow {
+    bytes: u64,
+    files: u64,
+}
+
+/// Records an upload of the caller.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AddFile {
+    pub file: File,
+    pub link_key: LinkKey,
+    /// The setting of the node that took the upload. It is in the command so that all nodes decide alike.
+    pub quota_bytes: u64,
+    /// A majority has the bytes. False: this only asks what was decided under its idempotency key.
+    pub is_stored: bool,
+}
+
+impl Rules for AddFile {
+    const TRAITS: Traits = Traits {
+        since: FILES,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        fields::optional(&self.file.name, fields::file_name)?;
+        fields::media_type(&self.file.media_type)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<File>, Stop> {
+        let Self { file, link_key, .. } = self;
+        context.check_conditions(None)?;
+        let (read, user) = (context.read(), context.who.id);
+        if !self.is_stored || read.row(at::File { file: file.id })?.is_some() {
+            return Err(Refusal::UploadAgain.into());
+        }
+        let usage = usage_with(&read, user, file.content.bytes, self.quota_bytes)?;
+        context.put(at::Usage { user }, &usage);
+        contents::keep(context, file.content)?;
+        let row = FileRow {
+            file: file.clone(),
+            sender: user,
+            link_key,
+            rooms: 0,
+            avatars: 0,
+            goes_ms: None,
+        };
+        naming::put(context, row);
+        context.touch(Touched::Files);
+        Ok(Done::new(file))
+    }
+}
+
+impl Again for AddFile {
+    fn keep(file: &File, _now_ms: u64) -> Decided {
+        Decided::FileAdded { id: file.id }
+    }
+
+    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<File, Stop> {
+        match kept {
+            Decided::FileAdded { id } => Ok(File {
+                id,
+                ..self.file.clone()
+            }),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+/// Refuses before the first byte what [`AddFile`] would refuse after the last.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MayUpload {
+    /// As many as are announced.
+    pub bytes: u64,
+    pub quota_bytes: u64,
+    pub idempotency_key: Option<String>,
+    /// The replicated clock as the node reckons it: the state's own stands still while nothing is written.
+    pub now_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Allowance {
+    pub user: UserId,
+    /// What is left of the quota.
+    pub bytes: u64,
+    /// Something was decided under the key, so the bytes need not be stored.
+    pub is_repeated: bool,
+}
+
+impl Ask for MayUpload {
+    type Answer = Allowance;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Allowance, Stop> {
+        let (needed, version, user) = (FILES, read.version()?, who.id);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        let record = match &self.idempotency_key {
+            Some(key) => read.row(at::Dedup { caller: user, key })?,
+            None => None,
+        };
+        let is_repeated = record.is_some_and(|record| record.expires_ms > self.now_ms.max(who.now_ms));
+        let bytes = match is_repeated || who.is_root() {
+            true => u64::MAX,
+            false => self.quota_bytes - usage_with(read, user, self.bytes, self.quota_bytes)?.bytes + self.bytes,
+        };
+        Ok(Allowance {
+            user,
+            bytes,
+            is_repeated,
+        })
+    }
+}
+
+/// With one more file, if that fits. Root has no quota: it restores and imports what others have sent.
+fn usage_with<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    user: UserId,
+    bytes: u64,
+    quota_bytes: u64,
+) -> Result<UsageRow, Stop> {
+    let before = read.row(at::Usage { user })?.unwrap_or_default();
+    let after = UsageRow {
+        bytes: before.bytes.saturating_add(bytes),
+        files: before.files + 1,
+    };
+    if user != UserId::ROOT && (after.bytes > quota_bytes || after.files > USER_FILES_MAX) {
+        let UsageRow { bytes, files } = before;
+        return Err(Refusal::OverQuota {
+            bytes,
+            files,
+            quota_bytes,
+            files_max: USER_FILES_MAX,
+        }
+        .into());
+    }
+    Ok(after)
+}
+
+/// What is wrong with the files of a new message, whatever the state.
+pub fn check_list(files: &[FileId]) -> Result<(), Rejection> {
+    if files.len() > MESSAGE_FILES_MAX || (1..files.len()).any(|n| files[..n].contains(&files[n])) {
+        let detail = format!("files: a message has at most {MESSAGE_FILES_MAX}, and each of them once");
+        return Err(Rejection::new(Code::BadRequest, detail));
+    }
+    Ok(())
+}
+
+/// As a message keeps its files: in bytes that a page can borrow. No files are no bytes.
+pub fn pack(files: &[File]) -> Vec<u8> {
+    if files.is_empty() {
+        return Vec::new();
+    }
+    bincode::encode_to_vec(files, bincode::config::standard()).expect("encoding into memory cannot fail")
+}
+
+/// The files of a message.
+pub fn unpack(packed: &[u8]) -> Result<Vec<File>, Fatal> {
+    if packed.is_empty() {
+        return Ok(Vec::new());
+    }
+    match bincode::decode_from_slice(packed, bincode::config::standard().with_limit::<PACKED_BYTES_MAX>()) {
+        Ok((files, _)) => Ok(files),
+        Err(error) => Err(Fatal::Corrupt(format!("the files of a message: {error}"))),
+    }
+}
+
+impl fmt::Display for FileId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:032x}", u128::from_be_bytes(self.0))
+    }
+}
+
+impl FromStr for FileId {
+    type Err = Rejection;
+
+    fn from_str(text: &str) -> Result<Self, Rejection> {
+        let malformed = || Rejection::new(Code::BadRequest, "a file's id is 32 lower-case hex digits");
+        contents::from_hex(text).map(Self).ok_or_else(malformed)
+    }
+}
+
+impl fmt::Debug for LinkKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("LinkKey(..)")
+    }
+}

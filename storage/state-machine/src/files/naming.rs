@@ -1,0 +1,146 @@
+//! What names a file: messages, counted by room, and avatars. A file that nothing names waits in a queue for its removal.
+
+use bincode::{Decode, Encode};
+
+use super::access::may_read;
+use super::{FileId, FileRow, UNNAMED_KEPT_MS, pack, unpack};
+use crate::apply::Context;
+use crate::ids::RoomId;
+use crate::keys::{Group, at};
+use crate::refusal::Refusal;
+use crate::rejection::{Fatal, Stop};
+use crate::version::FILES;
+use crate::view::View;
+
+/// Bounds the search for a room in which a reader may see the file. One more room is refused.
+pub(super) const FILE_ROOMS_MAX: u64 = 200;
+/// Files of other people that one send brings into a room: each costs such a search. One more is refused.
+const FORWARDED_MAX: u64 = 20;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct FileRoomRow {
+    messages: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct RoomFileRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DroppedRoomRow {}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct UnnamedRow {}
+
+/// Writes the row, and keeps its place in the queue true.
+pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
+    let file = row.file.id;
+    if let Some(goes_ms) = row.goes_ms.take() {
+        context.delete(at::Unnamed { goes_ms, file });
+    }
+    if row.rooms == 0 && row.avatars == 0 {
+        let goes_ms = context.now_ms().saturating_add(UNNAMED_KEPT_MS);
+        context.put(at::Unnamed { goes_ms, file }, &UnnamedRow {});
+        row.goes_ms = Some(goes_ms);
+    }
+    context.put(at::File { file }, &row);
+}
+
+/// A new message of the caller, who may read the room, names these files. Returns what its row keeps of them.
+/// `forwarded` counts through the whole send.
+pub(crate) fn name_in<V: View>(
+    context: &mut Context<'_, V>,
+    room: RoomId,
+    files: &[FileId],
+    forwarded: &mut u64,
+) -> Result<Vec<u8>, Stop> {
+    let mut named = Vec::with_capacity(files.len());
+    for &file in files {
+        let read = context.read();
+        let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
+        named.push(row.file.clone());
+        let before = read.row(at::FileRoom { file, room })?.map_or(0, |here| here.messages);
+        if before == 0 {
+            if row.sender != context.who.id && !context.who.is_admin() {
+                if !may_read(&read, &context.who, &row)? {
+                    return Err(Refusal::UnknownFile { file }.into());
+                }
+                *forwarded += 1;
+            }
+            if *forwarded > FORWARDED_MAX {
+                return Err(Refusal::TooManyForwarded {
+                    files_max: FORWARDED_MAX,
+                }
+                .into());
+            }
+            if row.rooms >= FILE_ROOMS_MAX {
+                return Err(Refusal::FileInTooManyRooms {
+                    file,
+                    rooms_max: FILE_ROOMS_MAX,
+                }
+                .into());
+            }
+            row.rooms += 1;
+            put(context, row);
+            context.put(at::RoomFile { room, file }, &RoomFileRow {});
+        }
+        context.put(at::FileRoom { file, room }, &FileRoomRow { messages: before + 1 });
+    }
+    Ok(pack(&named))
+}
+
+/// A message with these files is redacted or removed.
+pub(crate) fn release_in<V: View>(context: &mut Context<'_, V>, room: RoomId, packed: &[u8]) -> Result<(), Fatal> {
+    for file in unpack(packed)? {
+        let place = at::FileRoom { file: file.id, room };
+        match context.read().must(place)?.messages - 1 {
+            0 => leave(context, room, file.id)?,
+            messages => context.put(place, &FileRoomRow { messages }),
+        }
+    }
+    Ok(())
+}
+
+/// No message of the room names the file any more.
+pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, file: FileId) -> Result<(), Fatal> {
+    context.delete(at::FileRoom { file, room });
+    context.delete(at::RoomFile { room, file });
+    let mut row = context.read().must(at::File { file })?;
+    row.rooms -= 1;
+    put(context, row);
+    Ok(())
+}
+
+/// The room is deleted. It may have any number of files, so they are left to the sweep.
+pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
+    let range = Group::of::<at::RoomFile>(room).range(context.space);
+    if context.version >= FILES && !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
+        context.put(at::DroppedRoom { room }, &DroppedRoomRow {});
+    }
+    Ok(())
+}
+
+/// Either avatar may also be an address, or none.
+pub(crate) fn change_avatar<V: View>(
+    context: &mut Context<'_, V>,
+    from: Option<&str>,
+    to: Option<&str>,
+) -> Result<(), Stop> {
+    if from == to {
+        return Ok(());
+    }
+    if let Some(Ok(file)) = to.map(str::parse) {
+        let read = context.read();
+        let mut row = read.row(at::File { file })?.ok_or(Refusal::UnknownFile { file })?;
+        if !may_read(&read, &context.who, &row)? {
+            return Err(Refusal::UnknownFile { file }.into());
+        }
+        row.avatars += 1;
+        put(context, row);
+    }
+    if let Some(Ok(file)) = from.map(str::parse) {
+        let mut row = context.read().must(at::File { file })?;
+        row.avatars -= 1;
+        put(context, row);
+    }
+    Ok(())
+}

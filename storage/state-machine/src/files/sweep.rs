@@ -1,0 +1,101 @@
+//! The removal of files that nothing has named for a day, and the release of the files of deleted rooms.
+
+use bincode::{Decode, Encode};
+
+use super::naming;
+use crate::apply::{Context, Done, Rules, Swept, Traits};
+use crate::contents;
+use crate::ids::SpaceId;
+use crate::journal::Touched;
+use crate::keys::{Group, Place, at};
+use crate::read::Reader;
+use crate::refusal::RootsOnly;
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::version::FILES;
+use crate::view::View;
+
+/// Files that one command releases, and as many that it removes. The next command goes on.
+const SWEPT_MAX: usize = 256;
+
+/// One bounded step. For root: the leader.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SweepFiles;
+
+impl Rules for SweepFiles {
+    const TRAITS: Traits = Traits {
+        since: FILES,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
+        if !context.who.is_root() {
+            return Err(RootsOnly::Sweep.into());
+        }
+        context.check_conditions(None)?;
+        if let Some(dropped) = dropped_room(&context.read())? {
+            let files: Vec<at::RoomFile> = first(&context.read(), &Group::of::<at::RoomFile>(dropped.room), SWEPT_MAX)?;
+            if files.len() < SWEPT_MAX {
+                context.delete(dropped);
+            }
+            for at::RoomFile { room, file } in files {
+                naming::leave(context, room, file)?;
+            }
+            context.touch(Touched::Files);
+        }
+        for unnamed in overdue(&context.read(), context.now_ms(), SWEPT_MAX)? {
+            remove(context, unnamed)?;
+            context.touch(Touched::Files);
+        }
+        let more = is_sweep_due(&*context.state, context.space, context.now_ms())?;
+        Ok(Done::new(Swept { more }))
+    }
+}
+
+/// Whether [`SweepFiles`] has anything to do at this time of the replicated clock.
+pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Result<bool, Fatal> {
+    let read = Reader { view, space };
+    Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty())
+}
+
+fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result<(), Fatal> {
+    let place = at::File { file: unnamed.file };
+    let row = context.read().must(place)?;
+    context.delete(place);
+    context.delete(unnamed);
+    let place = at::Usage { user: row.sender };
+    // The sender may be deleted.
+    if let Some(mut usage) = context.read().row(place)? {
+        usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
+        usage.files -= 1;
+        match usage.files {
+            0 => context.delete(place),
+            _ => context.put(place, &usage),
+        }
+    }
+    contents::release(context, row.file.content.digest)
+}
+
+fn dropped_room<V: View + ?Sized>(read: &Reader<'_, V>) -> Result<Option<at::DroppedRoom>, Fatal> {
+    Ok(first(read, &Group::all::<at::DroppedRoom>(), 1)?.pop())
+}
+
+fn overdue<V: View + ?Sized>(read: &Reader<'_, V>, now_ms: u64, limit: usize) -> Result<Vec<at::Unnamed>, Fatal> {
+    let mut queue: Vec<at::Unnamed> = first(read, &Group::all::<at::Unnamed>(), limit)?;
+    queue.retain(|unnamed| unnamed.goes_ms <= now_ms);
+    Ok(queue)
+}
+
+fn first<K: for<'k> Place<'k>, V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    group: &Group,
+    limit: usize,
+) -> Result<Vec<K>, Fatal> {
+    let range = group.range(read.space);
+    let rows = read.view.scan(&range.start, &range.end, false, limit)?;
+    rows.iter().map(|(key, _)| K::decode(key)).collect()
+}

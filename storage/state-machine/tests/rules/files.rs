@@ -1,0 +1,138 @@
+//! Files in numbers that no script reaches.
+
+use std::ops::Range;
+
+use quorate_state_machine::apply::{Response, Swept};
+use quorate_state_machine::codec::Since;
+use quorate_state_machine::contents::{self, Content, Digest};
+use quorate_state_machine::files::{File, LinkKey, UNNAMED_KEPT_MS};
+use quorate_state_machine::{
+    AddFile, Caller, Code, Command, CreateRoom, DeleteRoom, EntryMeta, Envelope, FileId, GetFile, NewLife, NewMessage,
+    RaiseVersion, Revision, RoomKind, SendMessages, SpaceId, SweepFiles, VERSION_MAX,
+};
+
+use crate::world::{World, create_user, root};
+
+pub(crate) fn id(number: u128) -> FileId {
+    FileId(number.to_be_bytes())
+}
+
+/// The content stands for its own digest.
+pub(crate) fn upload(number: u128, content: &str, quota_bytes: u64) -> Command {
+    let digest = Digest(format!("{content:32}").into_bytes().try_into().unwrap());
+    let content = Content {
+        digest,
+        bytes: content.len() as u64,
+    };
+    let file = File {
+        id: id(number),
+        content,
+        media_type: "text/plain".to_owned(),
+        name: None,
+        pixels: None,
+    };
+    Command::AddFile(AddFile {
+        file,
+        link_key: LinkKey([7; 32]),
+        quota_bytes,
+        is_stored: true,
+    })
+}
+
+pub(crate) fn get(number: u128) -> GetFile {
+    GetFile {
+        file: id(number),
+        on_behalf_of: None,
+    }
+}
+
+/// Read one by one, as a node that goes on where it was.
+pub(crate) fn kept(world: &World) -> Vec<String> {
+    let (mut all, mut after) = (Vec::new(), Revision(0));
+    while let Some((since, content)) = contents::after(&world.memory, SpaceId::MAIN, after, 1).unwrap().pop() {
+        assert!(contents::is_kept(&world.memory, SpaceId::MAIN, content.digest).unwrap());
+        all.push(String::from_utf8_lossy(&content.digest.0).trim().to_owned());
+        after = since;
+    }
+    all
+}
+
+fn run(world: &mut World, elapsed_ms: u64, envelope: &Envelope) -> Result<Response, Code> {
+    let outcome = world.apply(EntryMeta { elapsed_ms, wall_ms: 0 }, envelope);
+    outcome.response.map_err(|rejection| rejection.code)
+}
+
+fn send(room: u32, files: Range<u128>) -> Envelope {
+    let message = |file| NewMessage {
+        files: Since(vec![id(file)]),
+        ..NewMessage::default()
+    };
+    root(Command::SendMessages(SendMessages {
+        room: room.to_string(),
+        messages: files.map(message).collect(),
+        batch: true,
+    }))
+}
+
+/// Rooms and files are called by their numbers. The first room names all files.
+fn furnished(rooms: u32, files: u128) -> World {
+    let room = |room: u32| {
+        Command::CreateRoom(CreateRoom {
+            room: room.to_string(),
+            kind: RoomKind::Public,
+            title: None,
+            members: Vec::new(),
+            attributes: None,
+        })
+    };
+    let mut all = vec![root(RaiseVersion { to: VERSION_MAX }.into()), create_user("ann")];
+    all.extend((0..rooms).map(room).map(root));
+    all.extend((0..files).map(|file| root(upload(file, &file.to_string(), 0))));
+    all.push(send(0, 0..files));
+    let mut world = World::default();
+    let outcomes = world.entry(EntryMeta::default(), &all);
+    assert!(outcomes.iter().all(|outcome| outcome.response.is_ok()));
+    world
+}
+
+#[test]
+fn the_files_of_a_deleted_room_go_in_steps_also_in_a_new_life() {
+    let mut world = furnished(1, 600);
+    run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
+    for at_ms in [0, UNNAMED_KEPT_MS] {
+        let mut life = NewLife::at(1_800_000_000_000_000);
+        while let Some(changes) = life.next(&world.memory).unwrap() {
+            world.memory.write(changes);
+        }
+        assert_eq!(kept(&world).len(), 600);
+        for more in [true, true, false] {
+            assert_eq!(
+                run(&mut world, at_ms, &root(SweepFiles.into())),
+                Ok(Swept { more }.into())
+            );
+        }
+    }
+    let of_files = 0x70..=0x7f;
+    assert!(
+        !world
+            .memory
+            .snapshot()
+            .iter()
+            .any(|(key, _)| of_files.contains(&key[4]))
+    );
+}
+
+#[test]
+fn rooms_of_a_file_and_forwarded_files_of_a_batch_are_bounded() {
+    let mut world = furnished(201, 21);
+    let by_ann = |envelope| Envelope {
+        caller: Caller::User("ann".to_owned()),
+        ..envelope
+    };
+    assert_eq!(run(&mut world, 0, &by_ann(send(1, 0..21))), Err(Code::Invalid));
+    run(&mut world, 0, &by_ann(send(1, 0..20))).unwrap();
+    for room in 0..200 {
+        run(&mut world, 0, &send(room, 0..1)).unwrap();
+    }
+    assert_eq!(run(&mut world, 0, &send(200, 0..1)), Err(Code::Invalid));
+}
