@@ -17,7 +17,7 @@ const PIECE_BYTES: usize = 128 << 10;
 /// For the sockets' buffers to drain over a slow line, and for the nodes to sync the file.
 const SETTLING: Duration = Duration::from_secs(60);
 /// The node copies a file to the others when it has all of it: at this rate it is still waited for.
-const COPIED_BYTES_PER_S: u64 = 2 << 20;
+const COPIED_BYTES_PER_S: u64 = 1 << 20;
 /// The deadline stands still for so many attempts, so that an upload which always fails near its end is given up.
 const FREE_ATTEMPTS_MAX: u32 = 4;
 
@@ -137,10 +137,9 @@ impl Uploading {
 
     /// Ends when nothing has moved for the time, and for what the last piece may need.
     pub(crate) async fn stalled(&self, time: Duration) {
-        let copying = Duration::from_secs(self.upload.bytes / COPIED_BYTES_PER_S);
         let mut since = Instant::now();
         loop {
-            tokio::time::sleep_until((since + time + SETTLING + copying).into()).await;
+            tokio::time::sleep_until((since + time + SETTLING + self.copying()).into()).await;
             let moved = self.flow().moved;
             if moved <= since {
                 return;
@@ -152,8 +151,8 @@ impl Uploading {
     /// How much of an attempt's time does not count against the deadline.
     pub(crate) fn free_time(&self, attempt_began: Instant) -> Duration {
         let flow = self.flow();
-        match flow.attempts <= FREE_ATTEMPTS_MAX {
-            true => flow.moved.saturating_duration_since(attempt_began),
+        match flow.attempts <= FREE_ATTEMPTS_MAX && flow.moved > attempt_began {
+            true => attempt_began.elapsed().min(flow.moved - attempt_began + self.copying()),
             false => Duration::ZERO,
         }
     }
@@ -161,6 +160,10 @@ impl Uploading {
     /// Whether a node may have got all of it. Of a part it makes no file.
     pub(crate) fn was_whole(&self) -> bool {
         self.flow().was_whole
+    }
+
+    fn copying(&self) -> Duration {
+        Duration::from_secs(self.upload.bytes / COPIED_BYTES_PER_S)
     }
 
     fn flow(&self) -> MutexGuard<'_, Flow> {

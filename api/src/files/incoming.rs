@@ -45,10 +45,19 @@ impl<'a> Incoming<'a> {
         }
     }
 
-    pub(crate) async fn store(&mut self, store: &dyn FileStore) -> Result<Content, Problem> {
+    /// `arrived` is told the size with the last byte, before the store has made its copies.
+    pub(crate) async fn store(
+        &mut self,
+        store: &dyn FileStore,
+        arrived: &(dyn Fn(u64) + Sync),
+    ) -> Result<Content, Problem> {
         let pieces = futures::stream::try_unfold(&mut *self, |this| async move {
             match this.piece().await {
-                Ok(piece) => Ok(piece.map(|piece| (piece, this))),
+                Ok(Some(piece)) => Ok(Some((piece, this))),
+                Ok(None) => {
+                    arrived(this.bytes);
+                    Ok(None)
+                }
                 Err(problem) => {
                     this.refused = Some(problem);
                     Err(io::Error::other("the upload was refused"))

@@ -6,12 +6,14 @@ pub(crate) mod pictures;
 pub(crate) mod serving;
 pub(crate) mod shares;
 pub(crate) mod sniff;
+mod unrecorded;
 
 use quorate_client::wire;
 use quorate_state_machine::files::{File, unpack};
 
 use self::pictures::Pictures;
 use self::shares::Shares;
+use self::unrecorded::Unrecorded;
 use crate::config::Limits;
 
 /// What all requests for files share.
@@ -19,6 +21,7 @@ pub(crate) struct Files {
     pub(crate) uploads: Shares,
     pub(crate) downloads: Shares,
     pub(crate) pictures: Pictures,
+    pub(crate) unrecorded: Unrecorded,
 }
 
 impl Files {
@@ -27,6 +30,7 @@ impl Files {
             uploads: Shares::of(limits.uploads_max, "uploads"),
             downloads: Shares::of(limits.downloads_max, "downloads"),
             pictures: Pictures::new(),
+            unrecorded: Unrecorded::new(),
         }
     }
 }

@@ -17,6 +17,7 @@ use quorate_state_machine::{Code, FileId};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
+use super::shares::Share;
 use crate::file_store::FileStore;
 use crate::problem::{Kind, Problem};
 
@@ -79,6 +80,7 @@ impl Pictures {
         store: &dyn FileStore,
         file: &File,
         frame: Size,
+        share: &Share,
     ) -> Result<Option<Smaller>, Problem> {
         let invalid = |why: &str| Problem::new(Kind::Refused(Code::Invalid), why);
         let format =
@@ -91,7 +93,7 @@ impl Pictures {
         }
         let made = match self.kept.get(&(file.id, frame)) {
             Some(made) => made,
-            None => timeout(TIME_MAX, self.make(store, file, format, frame))
+            None => timeout(TIME_MAX, self.make(store, file, format, frame, share))
                 .await
                 .map_err(|_| Problem::new(Kind::Overloaded, "the smaller picture was not ready in time"))??,
         };
@@ -104,7 +106,9 @@ impl Pictures {
         file: &File,
         format: ImageFormat,
         frame: Size,
+        share: &Share,
     ) -> Result<Made, Problem> {
+        let _first_of_the_user = share.line.lock().await;
         let turn = Arc::clone(&self.turns)
             .acquire_owned()
             .await

@@ -11,7 +11,8 @@ use crate::problem::{Kind, Problem};
 const USERS_MIN: usize = 4;
 
 /// No more entries than there are places. Held for one look-up, never across an await.
-type Counts = Arc<Mutex<HashMap<UserId, usize>>>;
+type Counts = Arc<Mutex<HashMap<UserId, (usize, Line)>>>;
+type Line = Arc<tokio::sync::Mutex<()>>;
 
 pub(crate) struct Shares {
     counts: Counts,
@@ -20,7 +21,12 @@ pub(crate) struct Shares {
 }
 
 /// Held until it is dropped.
-pub(crate) struct Share(Counts, UserId);
+pub(crate) struct Share {
+    counts: Counts,
+    user: UserId,
+    /// Taken before a turn that all users wait for, so that each has one request in that queue.
+    pub(super) line: Line,
+}
 
 impl Shares {
     pub(super) fn of(places: usize, what: &'static str) -> Self {
@@ -33,21 +39,25 @@ impl Shares {
 
     pub(crate) fn take(&self, user: UserId) -> Result<Share, Problem> {
         let mut counts = self.counts.lock().expect("nothing panics while it holds the lock");
-        let count = counts.entry(user).or_default();
+        let (count, line) = counts.entry(user).or_default();
         if *count >= self.each_max && user != UserId::ROOT {
             let detail = format!("a user has at most {} {} at once on a node", self.each_max, self.what);
             return Err(Problem::new(Kind::Overloaded, detail));
         }
         *count += 1;
-        Ok(Share(Arc::clone(&self.counts), user))
+        Ok(Share {
+            counts: Arc::clone(&self.counts),
+            user,
+            line: Arc::clone(line),
+        })
     }
 }
 
 impl Drop for Share {
     fn drop(&mut self) {
-        let mut counts = self.0.lock().expect("nothing panics while it holds the lock");
-        if let Some(count @ 2..) = counts.remove(&self.1) {
-            counts.insert(self.1, count - 1);
+        let mut counts = self.counts.lock().expect("nothing panics while it holds the lock");
+        if let Some((count @ 2.., line)) = counts.remove(&self.user) {
+            counts.insert(self.user, (count - 1, line));
         }
     }
 }

@@ -111,7 +111,11 @@ async fn upload(call: Call) -> Result<Response, Problem> {
     let mut incoming = Incoming::new(&mut body, limits, allowance.bytes);
     let content = match allowance.is_repeated {
         true => incoming.measure().await?,
-        false => incoming.store(&*store(&call)?).await?,
+        false => {
+            app.files.unrecorded.check(allowance.user, quota_bytes)?;
+            let arrived = |bytes| app.files.unrecorded.arrived(allowance.user, bytes);
+            incoming.store(&*store(&call)?, &arrived).await?
+        }
     };
     let head = incoming.head;
     let sniffed = tokio::task::spawn_blocking(move || {
@@ -136,6 +140,9 @@ async fn upload(call: Call) -> Result<Response, Problem> {
         is_stored: !allowance.is_repeated,
     };
     let committed = call.write(intent, command).await?;
+    if !allowance.is_repeated {
+        app.files.unrecorded.recorded(allowance.user, content.bytes);
+    }
     let file = files::shown(committed.done.clone());
     let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("digits are ASCII");
     Ok(reply::json(StatusCode::CREATED, &file)?
@@ -174,7 +181,7 @@ async fn download(call: Call) -> Result<Response, Problem> {
         link: link.as_ref(),
     };
     let smaller = match frame {
-        Some(frame) => app.files.pictures.smaller(&*store, &file, frame).await?,
+        Some(frame) => app.files.pictures.smaller(&*store, &file, frame, &held.1).await?,
         None => None,
     };
     if let Some(smaller) = &smaller {

@@ -116,28 +116,25 @@ pub(super) async fn upload(client: &Client, source: &Upload) -> Result<wire::Fil
     }
 }
 
-/// Overwrites nothing, and removes what a failed download has written.
+/// Overwrites nothing, and only a whole file gets the name.
 async fn save(download: &mut Download, path: &Path) -> Result<(), Failure> {
     let unwritten = |error: std::io::Error| {
         Failure::Local(anyhow::Error::new(error).context(format!("failed to write {}", path.display())))
     };
-    let mut file = tokio::fs::File::create_new(path).await.map_err(unwritten)?;
-    let mut progress = Progress::counting("KiB", "download", download.bytes() >> 10, 0);
-    let copy = async {
-        let mut bytes = 0;
-        while let Some(piece) = download.next().await? {
-            file.write_all(&piece).await.map_err(unwritten)?;
-            bytes += piece.len() as u64;
-            progress.at(bytes >> 10);
-        }
-        file.flush().await.map_err(unwritten)
-    };
-    let saved = copy.await;
-    if saved.is_err() {
-        // The first error is the one to tell.
-        let _ = tokio::fs::remove_file(path).await;
+    if path.exists() {
+        return Err(Failure::Usage(format!("{} exists already", path.display())));
     }
-    saved
+    let part = tempfile::NamedTempFile::with_suffix_in(".part", path.parent().unwrap_or(path));
+    let (file, part) = part.map_err(unwritten)?.into_parts();
+    let (mut file, mut bytes) = (tokio::fs::File::from_std(file), 0);
+    let mut progress = Progress::counting("KiB", "download", download.bytes() >> 10, 0);
+    while let Some(piece) = download.next().await? {
+        file.write_all(&piece).await.map_err(unwritten)?;
+        bytes += piece.len() as u64;
+        progress.at(bytes >> 10);
+    }
+    file.flush().await.map_err(unwritten)?;
+    part.persist_noclobber(path).map_err(|failed| unwritten(failed.error))
 }
 
 /// As it stands behind the text of a message.

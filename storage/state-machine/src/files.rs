@@ -219,6 +219,20 @@ fn usage_with<V: View + ?Sized>(
     Ok(after)
 }
 
+/// Whether a message that is sent again has the files that it had. They may have been uploaded again for it.
+pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[FileId]) -> Result<bool, Fatal> {
+    let first = unpack(packed)?;
+    for (first, &file) in first.iter().zip(again) {
+        if read
+            .row(at::File { file })?
+            .is_none_or(|row| row.file.content != first.content)
+        {
+            return Ok(false);
+        }
+    }
+    Ok(first.len() == again.len())
+}
+
 /// What is wrong with the files of a new message, whatever the state.
 pub fn check_list(files: &[FileId]) -> Result<(), Rejection> {
     if files.len() > MESSAGE_FILES_MAX || (1..files.len()).any(|n| files[..n].contains(&files[n])) {

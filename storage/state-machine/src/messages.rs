@@ -296,7 +296,7 @@ fn one<V: View>(
         if let Some(ClientIdRow { seq }) = context.read_once(key)?
             && seq >= tail.first_seq
         {
-            return sent_before(context, room, seq, client_id, &message.text);
+            return sent_before(context, room, seq, client_id, &message.text, &message.files.0);
         }
     }
     if let Some(reply_to) = message.reply_to
@@ -390,6 +390,7 @@ fn sent_before<V: View>(
     seq: Seq,
     client_id: &str,
     text: &str,
+    files: &[FileId],
 ) -> Result<Stored, Stop> {
     let row: MessageRow = context
         .read_once(at::Message { room, seq })?
@@ -397,6 +398,10 @@ fn sent_before<V: View>(
     if first_text(context, room, seq, &row)?.is_some_and(|first| first != text) {
         let client_id = client_id.to_owned();
         return Err(Refusal::ClientIdUsed { client_id, seq }.into());
+    }
+    if row.text.is_some() && !files::are_same(&context.read(), &row.files.0, files)? {
+        let client_id = client_id.to_owned();
+        return Err(Refusal::ClientIdOfOtherFiles { client_id, seq }.into());
     }
     Ok(Stored {
         seq,

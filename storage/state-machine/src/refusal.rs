@@ -294,6 +294,10 @@ pub enum Refusal {
     },
     /// Its idempotency key expired on the way, or its id is taken.
     UploadAgain,
+    ClientIdOfOtherFiles {
+        client_id: String,
+        seq: Seq,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -406,6 +410,7 @@ impl Refusal {
             | Refusal::UnknownReplyTo { .. }
             | Refusal::UnknownSender { .. }
             | Refusal::UnknownFile { .. }
+            | Refusal::ClientIdOfOtherFiles { .. }
             | Refusal::FileInTooManyRooms { .. }
             | Refusal::TooManyForwarded { .. }
             | Refusal::LaterPosition { .. }
@@ -452,6 +457,9 @@ impl Refusal {
                 quota_bytes,
                 files_max,
             } => format!("over your quota: {bytes} of {quota_bytes} bytes and {files} of {files_max} files are in use"),
+            Refusal::ClientIdOfOtherFiles { client_id, seq } => {
+                format!("client_id \"{client_id}\" belongs to message {seq}, which has other files")
+            }
             Refusal::UploadAgain => "the file was not stored: upload it again, with another key".to_owned(),
             Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another one first"),
             Refusal::OnlyRoot {

@@ -89,3 +89,16 @@ async fn one_user_does_not_take_all_places() {
     drop(slow);
     upload(&node, "a").await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn uploads_that_become_no_file_do_not_fill_the_disks() {
+    let node = small_node().await;
+    for _ in 0..4 {
+        node.replica.fail_next_write(ReplicaError::NoLeader);
+        node.send("POST", "/v1/files", &[ANN], "ten bytes.").await.expect(503);
+    }
+    node.send("POST", "/v1/files", &[ANN], "a").await.expect(429);
+    node.send("POST", "/v1/files", &[BOB], "b").await.expect(201);
+    tokio::time::advance(Duration::from_mins(90)).await;
+    upload(&node, "a").await;
+}

@@ -65,12 +65,20 @@ impl Ask for GetFile {
     }
 }
 
-/// Costs a few rows for each room that names the file, however many messages do.
+/// The audit tells only of what an admin could not have read as a plain user.
 pub(super) fn may_read<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &FileRow) -> Result<bool, Fatal> {
+    if is_for(read, who, row)? {
+        return Ok(true);
+    }
+    who.was_admin.set(who.is_admin());
+    Ok(who.is_admin())
+}
+
+/// Without the rights of an admin. Costs a few rows for each room that names the file, however many messages do.
+pub(super) fn is_for<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &FileRow) -> Result<bool, Fatal> {
     if row.sender == who.id || row.avatars > 0 {
         return Ok(true);
     }
-    // The audit tells only of what an admin could not have read as a plain user.
     let plain = Who {
         role: UserRole::User,
         ..who.clone()
@@ -90,6 +98,5 @@ pub(super) fn may_read<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &
             return Ok(true);
         }
     }
-    who.was_admin.set(who.is_admin());
-    Ok(who.is_admin())
+    Ok(false)
 }

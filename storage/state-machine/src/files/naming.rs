@@ -2,7 +2,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::access::may_read;
+use super::access::{is_for, may_read};
 use super::{FileId, FileRow, UNNAMED_KEPT_MS, pack, unpack};
 use crate::apply::Context;
 use crate::ids::RoomId;
@@ -60,8 +60,9 @@ pub(crate) fn name_in<V: View>(
         named.push(row.file.clone());
         let before = read.row(at::FileRoom { file, room })?.map_or(0, |here| here.messages);
         if before == 0 {
-            if row.sender != context.who.id && !context.who.is_admin() {
-                if !may_read(&read, &context.who, &row)? {
+            if row.sender != context.who.id && !context.who.is_root() {
+                // An admin would else bring a file into a room of their own, and read it there past the audit.
+                if !is_for(&read, &context.who, &row)? {
                     return Err(Refusal::UnknownFile { file }.into());
                 }
                 *forwarded += 1;
