@@ -235,3 +235,19 @@ tests:
             exp_annotations:
               summary: 'The nodes have run different versions for six hours'
               runbook: 'OPERATIONS.md#upgrade'
+
+  - name: a file stays missing at one node, and comes at another
+    interval: 1m
+    input_series:
+      - series: 'quorate_files_missing{job="quorate", instance="a"}'
+        values: '1x30'
+      - series: 'quorate_files_missing{job="quorate", instance="b"}'
+        values: '1x5 0x25'
+    alert_rule_test:
+      - alertname: QuorateFilesMissing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a lacks files and cannot get them'
+              runbook: 'OPERATIONS.md#files-are-missing'

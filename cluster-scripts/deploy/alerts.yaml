@@ -90,6 +90,14 @@ groups:
           summary: '{{ $labels.instance }} refuses {{ $value | printf "%.0f" }} requests a second'
           runbook: 'OPERATIONS.md#alarms'
 
+      - alert: QuorateFilesMissing
+        expr: quorate_files_missing > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} lacks files and cannot get them'
+          runbook: 'OPERATIONS.md#files-are-missing'
+
       - alert: QuorateAuditStalled
         expr: quorate_audit_stalled_seconds > 60
         labels: {severity: warning}

@@ -23,6 +23,7 @@ pub mod nemesis;
 pub mod raw;
 pub mod run;
 pub mod stream;
+pub mod uploads;
 pub mod wait;
 pub mod workload;
 pub mod workloads;

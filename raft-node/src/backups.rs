@@ -11,10 +11,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use quorate_api::replica::{AdminError, Backup, BackupFile, Level, ReplicaError};
 use quorate_state_machine::{Position, SpaceId, query};
-use quorate_storage::state::StateStore;
+use quorate_storage::state::{StateStore, look_at_copy};
 use quorate_storage::transfer::{PieceReader, SnapshotDir};
 use tokio::time::Instant;
 
+use crate::files::archive::{self, Archive};
 use crate::node::NodeCore;
 use crate::tasks::run_blocking;
 
@@ -42,9 +43,36 @@ struct Held {
     began: Instant,
     asked: Instant,
     /// None while the checkpoint is being made.
-    reader: Option<PieceReader>,
+    reader: Option<Reader>,
     /// Pieces that nobody has asked for yet, counted from 1.
     unread: BTreeSet<u64>,
+}
+
+/// The files of the checkpoint, and after them the contents that it names.
+#[derive(Debug, Clone)]
+struct Reader {
+    state: PieceReader,
+    archive: Option<Arc<Archive>>,
+}
+
+impl Reader {
+    fn bytes(&self) -> u64 {
+        self.state.pieces().total_bytes() + self.archive.as_ref().map_or(0, |archive| archive.bytes)
+    }
+
+    fn pieces(&self) -> u64 {
+        self.bytes().div_ceil(self.state.pieces().piece_bytes())
+    }
+
+    fn files(&self) -> Vec<BackupFile> {
+        let state = self.state.pieces().files().iter();
+        let archive = self
+            .archive
+            .iter()
+            .map(|archive| (archive::NAME.to_owned(), archive.bytes));
+        let all = state.map(|file| (file.name.clone(), file.bytes)).chain(archive);
+        all.map(|(name, bytes)| BackupFile { name, bytes }).collect()
+    }
 }
 
 impl Held {
@@ -66,6 +94,10 @@ impl Held {
 impl Backups {
     fn held(&self) -> MutexGuard<'_, Vec<Held>> {
         self.held.lock().expect("no panic while the lock is held")
+    }
+
+    pub(crate) fn oldest_began(&self) -> Option<std::time::Instant> {
+        self.held().iter().map(|held| held.began.into_std()).min()
     }
 
     /// Takes a place, that of an abandoned backup if need be.
@@ -98,10 +130,10 @@ impl Backups {
         Ok(())
     }
 
-    fn fill(&self, id: &str, reader: PieceReader, now: Instant) {
+    fn fill(&self, id: &str, reader: Reader, now: Instant) {
         if let Some(held) = self.held().iter_mut().find(|held| held.id == id) {
             held.asked = now;
-            held.unread = (1..=reader.pieces().count()).collect();
+            held.unread = (1..=reader.pieces()).collect();
             held.reader = Some(reader);
         }
     }
@@ -114,7 +146,7 @@ impl Backups {
     }
 
     /// For whoever asks for this piece.
-    fn reader(&self, id: &str, piece: u64, now: Instant) -> Option<PieceReader> {
+    fn reader(&self, id: &str, piece: u64, now: Instant) -> Option<Reader> {
         let mut held = self.held();
         let held = held.iter_mut().find(|held| held.id == id)?;
         held.asked = now;
@@ -156,19 +188,24 @@ impl<S: StateStore> NodeCore<S> {
         let now = now.map_err(|error| ReplicaError::NotReady(error.to_string()))?;
         let (state, path) = (self.state.clone(), self.incoming_dir.join(format!("backup-{id}")));
         let parent = self.incoming_dir.clone();
+        let (has_files, is_local) = (self.own_files().is_some(), level != Level::Linearizable);
         let taken = run_blocking(move || {
-            std::fs::create_dir_all(parent)?;
+            std::fs::create_dir_all(&parent)?;
             state.checkpoint(&path).map_err(std::io::Error::other)?;
-            PieceReader::open(SnapshotDir::adopt(path), PIECE_BYTES)
+            let dir = SnapshotDir::adopt(path);
+            let index = || {
+                look_at_copy(dir.path(), |view, _| Archive::of(view, &parent, is_local))
+                    .map_err(std::io::Error::other)?
+            };
+            let archive = has_files.then(index).transpose()?;
+            std::io::Result::Ok(Reader {
+                archive: archive.filter(|archive| archive.bytes > 0).map(Arc::new),
+                state: PieceReader::open(dir, PIECE_BYTES)?,
+            })
         });
         let reader = taken
             .await
             .map_err(|error| ReplicaError::NotReady(format!("no checkpoint could be written: {error}")))?;
-        let pieces = reader.pieces();
-        let file = |file: &quorate_storage::transfer::FileEntry| BackupFile {
-            name: file.name.clone(),
-            bytes: file.bytes,
-        };
         let backup = Backup {
             id: id.clone(),
             node: self.book.id,
@@ -177,10 +214,10 @@ impl<S: StateStore> NodeCore<S> {
             version: now.version,
             position: Position::after(now.epoch, SpaceId::MAIN, now.revision),
             piece_bytes: PIECE_BYTES,
-            pieces: pieces.count(),
-            files: pieces.files().iter().map(file).collect(),
+            pieces: reader.pieces(),
+            files: reader.files(),
         };
-        tracing::info!(%id, bytes = pieces.total_bytes(), "a backup begins");
+        tracing::info!(%id, bytes = reader.bytes(), "a backup begins");
         self.backups.fill(&id, reader, Instant::now());
         drop(place);
         Ok(backup)
@@ -194,15 +231,25 @@ impl<S: StateStore> NodeCore<S> {
             ))
         };
         let reader = self.backups.reader(id, piece, Instant::now()).ok_or_else(gone)?;
-        let read = run_blocking(move || match piece.checked_sub(1) {
-            Some(piece) => reader.read(piece),
-            None => Ok(None),
-        });
-        match read.await {
-            Ok(Some(bytes)) => Ok(bytes.into()),
-            Ok(None) => Err(AdminError::NotFound(format!("the backup has no piece {piece}"))),
-            Err(error) => Err(ReplicaError::NotReady(format!("the piece could not be read: {error}")).into()),
+        if !(1..=reader.pieces()).contains(&piece) {
+            return Err(AdminError::NotFound(format!("the backup has no piece {piece}")));
         }
+        let read = self.read_piece(reader, piece - 1).await;
+        read.map_err(|error| ReplicaError::NotReady(format!("the piece could not be read: {error}")).into())
+    }
+
+    /// Counted from 0.
+    async fn read_piece(&self, Reader { state, archive }: Reader, piece: u64) -> std::io::Result<Bytes> {
+        let in_archive = |piece: u64| (piece * PIECE_BYTES).saturating_sub(state.pieces().total_bytes());
+        let range = in_archive(piece)..in_archive(piece + 1);
+        let mut bytes = run_blocking(move || state.read(piece)).await?.unwrap_or_default();
+        if let Some(archive) = archive {
+            let files = self
+                .own_files()
+                .ok_or_else(|| std::io::Error::other("the node is shutting down"))?;
+            files.read_archive(archive, range, &mut bytes).await?;
+        }
+        Ok(bytes.into())
     }
 }
 
@@ -225,10 +272,13 @@ pub async fn give_up_backups<S: StateStore>(core: Arc<NodeCore<S>>) {
 mod tests {
     use super::*;
 
-    fn reader(dir: &std::path::Path) -> PieceReader {
+    fn reader(dir: &std::path::Path) -> Reader {
         std::fs::create_dir(dir).unwrap();
         std::fs::write(dir.join("a"), "12345").unwrap();
-        PieceReader::open(SnapshotDir::adopt(dir), 3).unwrap()
+        Reader {
+            state: PieceReader::open(SnapshotDir::adopt(dir), 3).unwrap(),
+            archive: None,
+        }
     }
 
     #[test]

@@ -82,7 +82,12 @@ impl<S: StateStore> NodeCore<S> {
         let standing = Standing::of(&membership);
         for (id, member) in standing.nodes.iter().filter(|(id, _)| !standing.voters.contains(id)) {
             let matched = replication.get(id).copied().flatten().map_or(0, |log_id| log_id.index);
-            let behind = format!("{} entries behind", last.saturating_sub(matched));
+            let files = if self.names_files() {
+                "; it votes when it has all files too"
+            } else {
+                ""
+            };
+            let behind = format!("{} entries behind{files}", last.saturating_sub(matched));
             changes.push(change(*id, member.replaces, ChangeStep::CatchingUp, behind));
         }
         if is_joint(&membership) {
@@ -292,6 +297,11 @@ impl<S: StateStore> NodeCore<S> {
                 )));
             }
             self.check_quorum_in_time(&standing, None, Some(id)).await?;
+            if !self.have_all_files(&standing.voters_after(None, Some(id)), None).await {
+                return Err(AdminRefusal::Conflict(
+                    "the nodes that would be left are still copying files: ask again later".to_owned(),
+                ));
+            }
         }
         if id == self.book.id {
             // Whoever leads next removes it, so that no write waits for an election.

@@ -22,6 +22,7 @@ pub mod disk;
 mod duties;
 pub mod expiry;
 pub mod failover;
+pub mod files;
 mod following;
 mod forgetting;
 pub mod founding;

@@ -5,13 +5,14 @@
 //! the asked level demands, then answers from one snapshot of the local state.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver;
+use quorate_api::file_store::SharedFileStore;
 use quorate_api::replica::{
     AdminError, Backup, Change, ClusterStatus, Level, NewNode, NodeStatus, ReadOptions, Replica, ReplicaError,
     Verification, WriteOptions, Written,
@@ -34,6 +35,7 @@ use crate::compaction::wanted::Compaction;
 use crate::config::Tls;
 use crate::disk::guard::DiskGuard;
 use crate::failover::Failover;
+use crate::files::{self, Files};
 use crate::leadership::contact::LeaderContact;
 use crate::peers::admin::{AdminReply, AdminRequest};
 use crate::peers::connection::CallError;
@@ -88,6 +90,7 @@ pub struct NodeCore<S: StateStore> {
     pub hashes: StateHashes,
     pub whispers: Whispers,
     pub backups: Backups,
+    pub(crate) files: OnceLock<Weak<Files<S>>>,
     /// For showing.
     pub wall: Wall,
     /// Held by the leader while it has all nodes compared.
@@ -532,6 +535,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
                 other => Err(unexpected(&other)),
             }
         })
+    }
+
+    fn files(&self) -> Option<SharedFileStore> {
+        Some(Arc::new(files::Store(self.own_files()?)))
     }
 
     fn begin_backup(&self, level: Level, deadline: std::time::Instant) -> BoxFuture<'_, Result<Backup, AdminError>> {

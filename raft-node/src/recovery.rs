@@ -14,11 +14,13 @@ use openraft::storage::RaftStateMachine;
 use prometheus::Registry;
 use quorate_state_machine::{PackedEntry, Revision, SpaceId, VERSION_MAX, query};
 use quorate_storage::FatalHook;
+use quorate_storage::files::FileDir;
 use quorate_storage::log::{LogAtRest, LogId, Record, Vote, look_at_log};
 use quorate_storage::node_dir::{DirAtRest, SeedDir};
 use quorate_storage::state::{Applied, RocksState, StateOptions, StateStore, begin_state, copy_state, look_at_state};
 use tokio::sync::watch;
 
+use crate::files::each_named;
 use crate::founding::begin_new_life;
 use crate::membership::{MembershipRecord, to_entry};
 use crate::metrics::Metrics;
@@ -145,10 +147,12 @@ pub struct Recovered {
     pub last: Option<LogId>,
     /// Why the rest of the log is not.
     pub left_out: Option<String>,
+    /// Files that the state names and none of the directories has.
+    pub files_lost: u64,
 }
 
-/// Fills `into` with all that the survivor has, as the beginning of a new cluster.
-pub async fn recover(survivor: &Survivor, into: &Path, begins_us: u64) -> anyhow::Result<Recovered> {
+/// Fills `into` with all that the survivor has, as the beginning of a new cluster. Files come from any of `all`.
+pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_us: u64) -> anyhow::Result<Recovered> {
     let cluster = survivor.cluster_id.as_deref().unwrap_or("unknown");
     let from = format!("node {} of cluster {cluster}", survivor.node);
     let seed = SeedDir::begin(into, &from)?;
@@ -167,16 +171,35 @@ pub async fn recover(survivor: &Survivor, into: &Path, begins_us: u64) -> anyhow
     let failed = apply_log(survivor, &state, &incoming, on_fatal).await.err();
     let last = state.applied()?.last;
     let index = |id: Option<LogId>| id.map_or(0, |id| id.index + 1);
+    let files_lost = adopt_files(all, &state, &seed.files_dir()).context("failed to copy the files")?;
     begin_new_life(&state, begins_us)?;
     drop(state);
     seed.finish()?;
     Ok(Recovered {
         entries: index(last) - index(before),
+        files_lost,
         last,
         left_out: failed
             .map(|error| format!("{error:#}"))
             .or_else(|| survivor.log_lost.clone()),
     })
+}
+
+/// Returns how many are missing.
+fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Result<u64> {
+    let into = FileDir::open(into)?;
+    let mut lost = 0;
+    let adopt = |content| {
+        for survivor in all {
+            if into.adopt(&FileDir::at_rest(&survivor.held.files_dir()), content)? {
+                return Ok(());
+            }
+        }
+        lost += 1;
+        Ok(())
+    };
+    state.read_once(|view| each_named(view, adopt))?;
+    Ok(lost)
 }
 
 /// Applies what the log has beyond the state. After an error the state ends with some entry before it.
@@ -276,7 +299,7 @@ mod tests {
             damaged(&dir, applied);
             let survivor = Survivor::hold(&dir).unwrap();
             assert_eq!(survivor.last, Some(id(last)), "{survivor:?}");
-            let done = recover(&survivor, &tmp.path().join("new"), 1).await.unwrap();
+            let done = recover(&survivor, &[], &tmp.path().join("new"), 1).await.unwrap();
             assert_eq!((done.entries, done.last), (entries, Some(id(last))), "{done:?}");
             assert_eq!(done.left_out.is_none(), is_whole, "{done:?}");
         }

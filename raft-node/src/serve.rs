@@ -11,6 +11,7 @@ use prometheus::Registry;
 use quorate_api::tls::{ServerTls, TlsMetrics};
 use quorate_api::{ApiConfig, Limits};
 use quorate_state_machine::RunId;
+use quorate_storage::files::FileDir;
 use quorate_storage::log::{DiskLog, LogOptions};
 use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
@@ -24,6 +25,7 @@ use crate::audit::{Audit, Output, Stalled};
 use crate::clock::wall_ms;
 use crate::config::Config;
 use crate::descriptors;
+use crate::files::Files;
 use crate::founding::{Founder, found};
 use crate::metrics::Metrics;
 use crate::newest_backups::{Shown, newest_backups};
@@ -78,6 +80,8 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
     };
     let (state, log) = open_stores(&node_dir, state, log, config.cluster_version_max, on_fatal.clone())?;
 
+    let file_dir = FileDir::open(&node_dir.files_dir()).context("failed to clean up unfinished uploads")?;
+
     let identity = node_dir.identity();
     let store_cluster_id = node_dir.clone();
     let mut peer_listener: BoxListener = Box::new(peer_listener);
@@ -129,6 +133,7 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
     let parts_fatal = parts.on_fatal.clone();
     let stop_peers = CancellationToken::new();
     let core = start(&config, peer_listener, parts, stop_peers.clone()).await?;
+    Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
     let _hang_watch = HangWatch::start(log.clone(), parts_fatal)?;
     let gauges = Gauges {
         core: core.clone(),

@@ -2,7 +2,7 @@
 //! and in the simulation.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 
 use anyhow::Context;
 use prometheus::IntCounter;
@@ -154,6 +154,7 @@ pub async fn start<L: LogStore, S: StateStore>(
             hashes,
             whispers: Whispers::default(),
             backups: Backups::default(),
+            files: OnceLock::new(),
             wall,
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),

@@ -1,5 +1,5 @@
-//! What a node keeps on its disk: the Raft log ([`log`]), the applied state ([`state`]), the
-//! directory that holds both ([`node_dir`]), and how a copy of the state travels ([`transfer`]).
+//! What a node keeps on its disk: the Raft log ([`log`]), the applied state ([`state`]), users' [`files`], the
+//! directory that holds them ([`node_dir`]), and how a copy of the state travels ([`transfer`]).
 //!
 //! This is the only crate that knows RocksDB. It knows nothing of openraft, of the network or of
 //! what the state means: entries and memberships are bytes to it, keys and values come from the state
@@ -13,6 +13,7 @@
 mod agreement;
 mod aside;
 mod error;
+pub mod files;
 mod framing;
 pub mod log;
 pub mod node_dir;

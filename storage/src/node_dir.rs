@@ -5,6 +5,7 @@
 //! LOCK         held as long as a process uses the directory
 //! log/         the Raft log; log.mark beside it
 //! state/       the applied state (RocksDB)
+//! files/       the contents of users' files
 //! tmp/         snapshots under way; emptied at each start
 //! incoming/    only while the directory is filled with a backup: see [`seed`]
 //! ```
@@ -178,6 +179,10 @@ impl NodeDir {
 
     pub fn state_dir(&self) -> PathBuf {
         self.dir.join("state")
+    }
+
+    pub fn files_dir(&self) -> PathBuf {
+        self.dir.join("files")
     }
 
     /// For snapshots on their way in or out: on the same file system as `state/`, so that they can

@@ -5,6 +5,7 @@
 //! holds all workloads and every checker can be run over any history.
 
 pub mod feeds;
+pub mod files;
 pub mod locks;
 pub mod operation;
 pub mod pairs;
@@ -167,6 +168,7 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::new(streams::Streams),
         Box::new(sessions::Sessions),
         Box::new(feeds::Feeds),
+        Box::new(files::Files),
     ]
 }
 

@@ -38,7 +38,7 @@ impl Fault for BitFlip {
     }
 
     fn about(&self) -> &'static str {
-        "bits flip in a file of a stopped node: log, table, mark or snapshot; later the node is replaced"
+        "bits flip in a file of a stopped node: log, table, mark, snapshot or upload; later the node is replaced"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -57,7 +57,7 @@ impl Fault for Truncate {
     }
 
     fn about(&self) -> &'static str {
-        "a file of a stopped node loses its end: log, table, mark or snapshot; later the node is replaced"
+        "a file of a stopped node loses its end: log, table, mark, snapshot or upload; later the node is replaced"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -159,7 +159,7 @@ fn files(data: &Path) -> Vec<PathBuf> {
                 folders.push(path);
                 continue;
             }
-            let read = [".log", ".sst", ".mark"].iter().any(|end| name.ends_with(end)) || name == "POINTER";
+            let read = [".log", ".sst", ".mark", ".file"].iter().any(|end| name.ends_with(end)) || name == "POINTER";
             if read && fs::metadata(&path).is_ok_and(|file| file.len() > 0) {
                 found.push(path);
             }
@@ -172,6 +172,10 @@ fn files(data: &Path) -> Vec<PathBuf> {
 
 /// Files of one sort in one place, for example `log/*.sst`: each class is hit as often, however many files it has.
 fn class(file: &Path) -> String {
+    // Uploads are spread over many folders.
+    if file.extension().is_some_and(|ending| ending == "file") {
+        return "uploads".to_owned();
+    }
     let folder = file.parent().unwrap_or(Path::new("")).display();
     format!("{folder}/{}", file.extension().unwrap_or_default().to_string_lossy())
 }

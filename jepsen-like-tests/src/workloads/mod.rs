@@ -5,6 +5,7 @@ mod append;
 mod asking;
 mod batches;
 pub mod feeds;
+pub mod files;
 pub mod locks;
 pub mod register;
 mod rooms;
@@ -104,5 +105,6 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::new(streams::Streams),
         Box::new(sessions::Sessions),
         Box::new(feeds::Feeds::default()),
+        Box::new(files::Files::default()),
     ]
 }

@@ -22,13 +22,13 @@ use crate::{CLUSTER_VERSION, SOON};
 
 const RUN_TIMEOUT: Duration = Duration::from_secs(60);
 
-async fn quorate(cluster: &Cluster, args: &[&str], code: i32) -> Output {
+pub(crate) async fn quorate(cluster: &Cluster, args: &[&str], code: i32) -> Output {
     let output = cli::run(cluster.cli(args), RUN_TIMEOUT).await.unwrap();
     assert_eq!(output.code, Some(code), "{args:?}: {output:?}");
     output
 }
 
-fn text(path: &Path) -> &str {
+pub(crate) fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
@@ -62,14 +62,14 @@ async fn texts(cluster: &Cluster, node: u64, room: &str) -> Vec<(String, String,
 }
 
 /// A folder from which `nodes` nodes begin: one with this data, the others empty.
-fn beginnings(folder: PathBuf, with_data: u64, nodes: u64) -> PathBuf {
+pub(crate) fn beginnings(folder: PathBuf, with_data: u64, nodes: u64) -> PathBuf {
     for node in (1..=nodes).filter(|node| *node != with_data) {
         std::fs::create_dir_all(folder.join(format!("node-{node}"))).unwrap();
     }
     folder
 }
 
-fn flip_a_bit(path: &Path) {
+pub(crate) fn flip_a_bit(path: &Path) {
     let mut bytes = std::fs::read(path).unwrap();
     let middle = bytes.len() / 2;
     bytes[middle] ^= 4;

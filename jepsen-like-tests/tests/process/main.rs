@@ -25,6 +25,7 @@ mod failover;
 mod far_nodes;
 mod faults_bite;
 mod feeds;
+mod files;
 mod full_queues;
 mod full_restart;
 mod graceful_stop;

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use quorate_torture::checker::feeds::{self, Feeds as FeedChecker};
+use quorate_torture::checker::files::{self, Files as FileChecker};
 use quorate_torture::checker::locks::{ACQUIRE, LOOK, LockChecker, RENEW};
 use quorate_torture::checker::register::{self, RegisterChecker};
 use quorate_torture::checker::sessions::{self, Sessions as SessionChecker};
@@ -18,6 +19,7 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::history::{Event, History, Kind};
 use quorate_torture::wait::eventually;
 use quorate_torture::workloads::feeds::Feeds;
+use quorate_torture::workloads::files::Files;
 use quorate_torture::workloads::locks::{Locks, UnfencedLocks};
 use quorate_torture::workloads::register::Registers;
 use quorate_torture::workloads::sessions::Sessions;
@@ -214,6 +216,24 @@ async fn feeds_tell_what_the_rooms_show_while_leaders_die() {
             }
         }
     });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn uploads_stay_whole_while_leaders_die() {
+    let run = run(&Files::default(), |events| count(events, files::UPLOAD) >= 30)
+        .await
+        .unwrap();
+    run.assert_no_violations();
+    run.assert_found(&[&FileChecker], |events| {
+        done(events, files::READ).next().unwrap().value = Some("other bytes".into());
+    });
+    for (what, nodes) in [("stored", 2), ("served", 1)] {
+        run.assert_found(&[&FileChecker], |events| {
+            for drain in done(events, files::DRAIN).take(nodes) {
+                drain.value.as_mut().unwrap()[what].as_array_mut().unwrap().clear();
+            }
+        });
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

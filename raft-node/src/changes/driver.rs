@@ -77,8 +77,15 @@ impl<S: StateStore> NodeCore<S> {
             let last = metrics.last_log_index.unwrap_or(0);
             matched.is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
         };
+        if !caught_up
+            || !self
+                .have_all_files(&standing.voters_after(Some(id), replaces), Some(id))
+                .await
+        {
+            return;
+        }
         let alive = self.answered_within(self.contact.lease());
-        if !caught_up || !alive.contains(&id) {
+        if !alive.contains(&id) {
             return;
         }
         if let Err(error) = check_quorum_with(standing, &alive, Some(id), replaces) {

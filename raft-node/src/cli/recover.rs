@@ -73,6 +73,7 @@ struct Done {
     /// Of the log, that were not in the node's state yet.
     entries_applied: u64,
     ends_at: String,
+    files_lost: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     left_out: Option<String>,
 }
@@ -109,12 +110,15 @@ impl Recover {
                 )));
             }
             let begins_us = begins_us(best.written_ms.unwrap_or_default())?;
-            let done = recover(best, into, begins_us).await.map_err(Failure::Local)?;
+            let done = recover(best, &survivors, into, begins_us)
+                .await
+                .map_err(Failure::Local)?;
             give_to_owner(into).map_err(Failure::local)?;
             report.recovered = Some(Done {
                 into: into.display().to_string(),
                 entries_applied: done.entries,
                 ends_at: shown(done.last),
+                files_lost: done.files_lost,
                 left_out: done.left_out,
             });
         }
@@ -217,6 +221,12 @@ fn text(report: &Report) -> String {
                     format!("{into} has only what could be read, up to entry {end}. The rest of the log is lost: {why}")
                 }
             });
+            if done.files_lost > 0 {
+                lines.push(format!(
+                    "{} uploaded files are lost: these directories do not have them",
+                    done.files_lost
+                ));
+            }
             lines.push(next_steps(&done.into));
         }
     }

@@ -18,6 +18,7 @@ use quorate_storage::log::{LogId, Vote};
 use quorate_storage::transfer::{Chunk, Manifest};
 
 use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
+use super::files::{FileReply, FileRequest};
 use crate::membership::{to_entry, to_record};
 use crate::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 use crate::versions::Supported;
@@ -46,6 +47,8 @@ pub enum Purpose {
     Snapshot,
     /// What may be lost (see `whispers`). From cluster version 4 on.
     News,
+    /// The contents of users' files. From cluster version 4 on.
+    Files,
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -117,6 +120,7 @@ pub enum Request {
     Whisper {
         news: Vec<Blob>,
     },
+    File(FileRequest),
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -143,6 +147,7 @@ pub enum Reply {
     StateHash(Result<(u64, u128), String>),
     LostLeader(LostAnswer),
     Whispered,
+    File(FileReply),
 }
 
 /// Whether the leader that was asked about is lost here too, and how far this node's log is. With the leader gone it

@@ -18,6 +18,7 @@
 //! | [`server`] | the accepting side |
 //! | `append_server` | the accepting side of entries |
 //! | [`admin`] | changes of the cluster, as they travel to the leader |
+//! | [`files`] | what nodes ask each other about users' files |
 //! | [`transport`] | how a connection comes about: TCP, or a simulated link |
 //! | [`tls`] | TCP with TLS on top, and certificates that say which node it is |
 //! | [`refusals`] | says why peers are refused |
@@ -28,6 +29,7 @@ mod append_server;
 pub mod append_stream;
 pub mod book;
 pub mod connection;
+pub mod files;
 pub mod followed;
 pub mod frame;
 pub mod framing;

@@ -16,6 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::append_server::AppendServer;
 use super::book::{PeerBook, Stranger};
+use super::files::FileReply;
 use super::frame::{AppendOutcome, Blob, Frame, Purpose, Reply, Request, VoteAnswer, decode_frame, encode_frame};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, welcome};
 use super::refusals::Refusals;
@@ -25,7 +26,7 @@ use crate::failover::Cause;
 use crate::node::NodeCore;
 use crate::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
-/// Peer connections at once: six purposes for each of some ten nodes, one of each that watches whether the leader
+/// Peer connections at once: seven purposes for each of some ten nodes, one of each that watches whether the leader
 /// lives, with room for those that are being replaced. Beyond it new ones are closed at once.
 const CONNECTIONS_MAX: usize = 256;
 /// Requests of one connection in progress. Beyond it the connection is not read on: the peer waits.
@@ -117,7 +118,7 @@ async fn serve_connection<S: StateStore>(
             appends.finish().await;
         }
         Purpose::Snapshot => while_welcome(peer, serve_snapshots(wire, core.clone()), unwelcome).await,
-        Purpose::Control | Purpose::Forward | Purpose::Bootstrap | Purpose::News => {
+        Purpose::Control | Purpose::Forward | Purpose::Bootstrap | Purpose::News | Purpose::Files => {
             while_welcome(peer, serve_requests(wire, core.clone()), unwelcome).await;
         }
     }
@@ -259,6 +260,11 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
             }))
         }
         Request::Status => Reply::Status(core.status_answer()),
+        Request::File(request) => Reply::File(match core.own_files() {
+            // Boxed, or the task of every forwarded write would be as large.
+            Some(files) => Box::pin(files.answer(request)).await,
+            None => FileReply::NotYet,
+        }),
         Request::Whisper { news } => {
             core.whispers.hear(news);
             Reply::Whispered

@@ -96,6 +96,7 @@ impl SeedDir {
         small_file::remove_tree(&seed.state_dir()).map_err(failed)?;
         if !is_resumed {
             small_file::remove_tree(&seed.incoming_dir()).map_err(failed)?;
+            small_file::remove_tree(&seed.files_dir()).map_err(failed)?;
         }
         Ok(seed)
     }
@@ -106,6 +107,10 @@ impl SeedDir {
 
     pub fn state_dir(&self) -> PathBuf {
         self.dir.join("state")
+    }
+
+    pub fn files_dir(&self) -> PathBuf {
+        self.dir.join("files")
     }
 
     /// For files that become the state, on its file system. What lies here is kept if an attempt is interrupted.
@@ -197,6 +202,10 @@ impl DirAtRest {
             identity,
             _lock: lock,
         }))
+    }
+
+    pub fn files_dir(&self) -> PathBuf {
+        self.dir.join("files")
     }
 
     pub fn log_dir(&self) -> PathBuf {

@@ -46,6 +46,10 @@ impl Pieces {
         self.manifest.total_bytes()
     }
 
+    pub fn piece_bytes(&self) -> u64 {
+        self.piece_bytes
+    }
+
     pub fn count(&self) -> u64 {
         self.total_bytes().div_ceil(self.piece_bytes)
     }

@@ -3,6 +3,7 @@
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 
+use super::contents::{self, Counted};
 use super::folder::Folder;
 use super::{Stored, size};
 use crate::cli::exit::Failure;
@@ -26,6 +27,8 @@ struct Verified {
     pieces: u64,
     bytes: u64,
     encrypted: bool,
+    #[serde(flatten)]
+    contents: Counted,
 }
 
 impl Verify {
@@ -34,7 +37,8 @@ impl Verify {
         let folder = Folder::open(&place, key.as_ref(), self.backup.as_deref()).await?;
         let manifest = &folder.manifest;
         let mut progress = Progress::counting("MiB", &folder.name, manifest.bytes >> 20, 0);
-        let read = (1..=folder.pieces()).map(|piece| folder.piece(piece));
+        let pieces = folder.state_pieces()?;
+        let read = (1..=pieces).map(|piece| folder.piece(piece));
         let mut read = stream::iter(read).buffered(PIECES_AT_ONCE);
         let mut bytes = 0;
         while let Some(piece) = read.try_next().await? {
@@ -42,19 +46,28 @@ impl Verify {
             progress.at(bytes >> 20);
         }
         drop(progress);
-        if bytes != manifest.bytes {
+        let expected = manifest.bytes.min(pieces * manifest.piece_bytes);
+        if bytes != expected {
             return Err(Failure::damaged(format!(
-                "{} has {bytes} bytes, not {}",
-                folder.name, manifest.bytes
+                "{} has {bytes} bytes, not {expected}",
+                folder.name
             )));
         }
         let verified = Verified {
             backup: folder.name.clone(),
             taken_at: manifest.taken_at.clone(),
             pieces: folder.pieces(),
-            bytes,
+            bytes: manifest.bytes,
+            contents: contents::read(&folder, None, |_| true).await?,
             encrypted: manifest.encryption.is_some(),
         };
-        output.value(&verified, || format!("{}: whole, {}", verified.backup, size(bytes)))
+        output.value(&verified, || {
+            format!(
+                "{}: whole, {}{}",
+                verified.backup,
+                size(verified.bytes),
+                verified.contents.warning()
+            )
+        })
     }
 }

@@ -86,6 +86,19 @@ impl<'a> Folder<'a> {
         self.manifest.pieces.len() as u64
     }
 
+    /// How many pieces have a part of the state.
+    pub(super) fn state_pieces(&self) -> Result<u64, Failure> {
+        let Manifest { bytes, piece_bytes, .. } = self.manifest;
+        let state_bytes = self.manifest.state_bytes();
+        if piece_bytes == 0 || bytes.div_ceil(piece_bytes) != self.pieces() || state_bytes > bytes {
+            let name = &self.name;
+            return Err(Failure::damaged(format!(
+                "the manifest of {name} does not fit together"
+            )));
+        }
+        Ok(state_bytes.div_ceil(piece_bytes))
+    }
+
     /// The digest of a piece as it is stored.
     fn expected(&self, piece: u64) -> &str {
         &self.manifest.pieces[usize::try_from(piece - 1).expect("a piece of this backup")]

@@ -2,6 +2,7 @@
 //! is the SHA-256 of the text before it, and with a key the line before that is a mark that only the key can make.
 
 use quorate_client::wire::{self, BackupFile};
+use raft_node::files::archive;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -44,6 +45,15 @@ impl Manifest {
             encryption,
             pieces,
         }
+    }
+
+    /// The files of the state. They come before the contents of users' files.
+    pub(super) fn state_files(&self) -> impl Iterator<Item = &BackupFile> {
+        self.files.iter().take_while(|file| file.name != archive::NAME)
+    }
+
+    pub(super) fn state_bytes(&self) -> u64 {
+        self.state_files().fold(0, |sum, file| sum.saturating_add(file.bytes))
     }
 
     pub(super) fn to_text(&self, cipher: Option<&Cipher>) -> String {

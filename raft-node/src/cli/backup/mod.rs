@@ -7,6 +7,7 @@ mod authors;
 mod bucket;
 mod check;
 mod cipher;
+mod contents;
 mod create;
 mod directory;
 mod folder;

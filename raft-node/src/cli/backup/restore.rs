@@ -6,12 +6,14 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use quorate_client::Client;
 use quorate_state_machine::VERSION_MAX;
+use quorate_storage::files::FileDir;
 use quorate_storage::node_dir::SeedDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore, begin_state};
 use quorate_storage::transfer::{FileEntry, PieceWriter, Pieces};
 use raft_node::founding::begin_new_life;
 use serde::Serialize;
 
+use super::contents::{self, Counted};
 use super::folder::Folder;
 use super::{Stored, begins_us, room, size};
 use crate::cli::exit::Failure;
@@ -44,6 +46,8 @@ struct Restored {
     taken_at: String,
     data_dir: String,
     bytes: u64,
+    #[serde(flatten)]
+    contents: Counted,
 }
 
 impl Restore {
@@ -61,20 +65,22 @@ impl Restore {
             return room::restore(&client, &folder, &work_dir, room, self.to.as_deref(), output).await;
         }
         let dir = self.data_dir.expect("clap asks for it");
-        fill(&folder, &dir).await?;
+        let contents = fill(&folder, &dir).await?;
         let restored = Restored {
             backup: folder.name.clone(),
             taken_at: folder.manifest.taken_at.clone(),
             data_dir: dir.display().to_string(),
             bytes: folder.manifest.bytes,
+            contents,
         };
         output.value(&restored, || {
             format!(
-                "{} ({}, taken at {}) is in {}\n{}",
+                "{} ({}, taken at {}) is in {}{}\n{}",
                 restored.backup,
                 size(restored.bytes),
                 restored.taken_at,
                 restored.data_dir,
+                restored.contents.warning(),
                 next_steps(&restored.data_dir)
             )
         })
@@ -89,7 +95,7 @@ pub(in crate::cli) fn next_steps(dir: &str) -> String {
     )
 }
 
-async fn fill(folder: &Folder<'_>, dir: &Path) -> Result<(), Failure> {
+async fn fill(folder: &Folder<'_>, dir: &Path) -> Result<Counted, Failure> {
     let taken_at = folder.manifest.taken_at.parse::<Timestamp>();
     let taken_at = taken_at.map_err(|_| Failure::damaged(format!("the manifest of {} has no time", folder.name)))?;
     let begins_us = begins_us(u64::try_from(taken_at.as_millisecond()).unwrap_or_default())?;
@@ -99,6 +105,8 @@ async fn fill(folder: &Folder<'_>, dir: &Path) -> Result<(), Failure> {
     })?;
     let checkpoint = seed.incoming_dir().join("state");
     unpack(folder, &checkpoint).await?;
+    let files = FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
+    let counted = contents::read(folder, Some(&files), |_| true).await?;
     begin_state(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "the restored state has failed"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;
@@ -107,31 +115,29 @@ async fn fill(folder: &Folder<'_>, dir: &Path) -> Result<(), Failure> {
     begin_new_life(&state, begins_us).map_err(Failure::Local)?;
     drop(state);
     seed.finish().map_err(Failure::local)?;
-    give_to_owner(dir).map_err(Failure::local)
+    give_to_owner(dir).map_err(Failure::local)?;
+    Ok(counted)
 }
 
-/// Makes the files of the backup in `dir`. What is there of an earlier attempt is kept if it is right.
+/// Makes the files of the backup's state in `dir`. What is there of an earlier attempt is kept if it is right.
 pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failure> {
     let manifest = &folder.manifest;
-    let files = manifest.files.iter().map(|file| FileEntry {
+    let files = manifest.state_files().map(|file| FileEntry {
         name: file.name.clone(),
         bytes: file.bytes,
     });
     let pieces = Pieces::new(files.collect(), manifest.piece_bytes).map_err(Failure::local)?;
-    if pieces.count() != folder.pieces() {
-        return Err(Failure::damaged(format!(
-            "the manifest of {} does not fit together",
-            folder.name
-        )));
-    }
-    let writer = PieceWriter::begin(dir, pieces).map_err(Failure::local)?;
+    let count = folder.state_pieces()?;
+    let writer = PieceWriter::begin(dir, pieces.clone()).map_err(Failure::local)?;
     let mut progress = Progress::counting("MiB", &folder.name, manifest.bytes >> 20, 0);
-    for piece in 1..=folder.pieces() {
+    for piece in 1..=count {
         let is_there = writer
             .stored(piece - 1)
             .is_some_and(|bytes| folder.is_piece(piece, &bytes));
         if !is_there {
-            let bytes = folder.piece(piece).await?;
+            let mut bytes = folder.piece(piece).await?;
+            // In the last one the contents begin.
+            bytes.truncate(pieces.bytes_of(piece - 1) as usize);
             writer.write(piece - 1, &bytes).map_err(Failure::local)?;
         }
         progress.at((piece * manifest.piece_bytes).min(manifest.bytes) >> 20);

@@ -1,0 +1,122 @@
+//! Reads the contents of users' files from a backup, one after the other, with one piece in memory.
+
+use bytes::Bytes;
+use quorate_state_machine::contents::Content;
+use quorate_storage::files::FileDir;
+use raft_node::files::archive::{HEAD_BYTES, parse_head};
+use serde::Serialize;
+use sha2::{Digest, Sha256};
+
+use super::folder::Folder;
+use crate::cli::exit::Failure;
+use crate::cli::progress::Progress;
+
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Counted {
+    files: u64,
+    /// No node had these when the backup was taken.
+    files_lost: u64,
+}
+
+impl Counted {
+    /// To follow a sentence about the backup.
+    pub(super) fn warning(&self) -> String {
+        match self.files_lost {
+            0 => String::new(),
+            lost => format!("; {lost} of {} files were lost before it was taken", self.files),
+        }
+    }
+}
+
+/// Checks the wanted contents against their digests, and stores them if there is an `into`. What is there of an earlier
+/// attempt is kept.
+pub(super) async fn read(
+    folder: &Folder<'_>,
+    into: Option<&FileDir>,
+    is_wanted: impl Fn(Content) -> bool,
+) -> Result<Counted, Failure> {
+    let (begin, end) = (folder.manifest.state_bytes(), folder.manifest.bytes);
+    let mut counted = Counted::default();
+    if begin >= end {
+        return Ok(counted);
+    }
+    let mut reader = Reader {
+        folder,
+        at: begin,
+        piece: (0, Bytes::new()),
+        progress: Progress::counting("MiB", &folder.name, end >> 20, begin >> 20),
+    };
+    while reader.at < end {
+        let mut head = Vec::new();
+        let keep = |bytes: &[u8]| std::io::Write::write_all(&mut head, bytes);
+        reader.take(HEAD_BYTES as u64, keep).await?;
+        let content = parse_head(&head).expect("all of it was taken");
+        counted.files += u64::from(is_wanted(content));
+        if !is_wanted(content) || into.is_some_and(|dir| dir.hold(content).unwrap_or_default()) {
+            reader.at = reader.at.saturating_add(content.bytes);
+            continue;
+        }
+        let is_whole = match into {
+            Some(dir) => reader.store(content, dir).await?,
+            None => reader.check(content).await?,
+        };
+        counted.files_lost += u64::from(!is_whole);
+    }
+    Ok(counted)
+}
+
+struct Reader<'a> {
+    folder: &'a Folder<'a>,
+    /// Among all bytes of the backup.
+    at: u64,
+    /// The one that was read last, and its number.
+    piece: (u64, Bytes),
+    progress: Progress,
+}
+
+impl Reader<'_> {
+    async fn store(&mut self, content: Content, dir: &FileDir) -> Result<bool, Failure> {
+        let mut writer = dir.begin().map_err(Failure::local)?;
+        self.take(content.bytes, |bytes| writer.write(bytes)).await?;
+        let is_whole = writer.content() == content;
+        if is_whole {
+            writer.finish().map_err(Failure::local)?;
+        }
+        Ok(is_whole)
+    }
+
+    async fn check(&mut self, content: Content) -> Result<bool, Failure> {
+        let mut hash = Sha256::new();
+        let add = |bytes: &[u8]| {
+            hash.update(bytes);
+            Ok(())
+        };
+        self.take(content.bytes, add).await?;
+        Ok(hash.finalize()[..] == content.digest.0)
+    }
+
+    async fn take(&mut self, mut left: u64, mut to: impl FnMut(&[u8]) -> std::io::Result<()>) -> Result<(), Failure> {
+        let folder = self.folder;
+        let cut_short = || Failure::damaged(format!("{} ends in the middle of a file", folder.name));
+        let piece_bytes = folder.manifest.piece_bytes.max(1);
+        while left > 0 {
+            let number = self.at / piece_bytes + 1;
+            if number > folder.pieces() {
+                return Err(cut_short());
+            }
+            if self.piece.0 != number {
+                self.piece = (number, folder.piece(number).await?.into());
+                self.progress.at(self.at >> 20);
+                // A signal is noticed here.
+                tokio::task::yield_now().await;
+            }
+            let rest = self.piece.1.get((self.at % piece_bytes) as usize..);
+            let rest = rest.filter(|rest| !rest.is_empty()).ok_or_else(cut_short)?;
+            let taken = left.min(rest.len() as u64);
+            to(&rest[..taken as usize]).map_err(Failure::local)?;
+            self.at += taken;
+            left -= taken;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,123 @@
+//! The last file of a backup: all contents that its state names, each after a head with its digest and length.
+//!
+//! The node makes it as it is read, and never stores it. Zeros stand for a content that is lost, so that one lost
+//! picture does not stop all backups; readers see that its digest is wrong.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::sync::Arc;
+
+use futures::StreamExt;
+use quorate_state_machine::View;
+use quorate_state_machine::contents::{Content, Digest};
+use quorate_storage::state::StateStore;
+
+use super::{Files, each_named};
+
+/// Among the files of a backup.
+pub const NAME: &str = "contents";
+pub const HEAD_BYTES: usize = 40;
+/// Of the index: a head, and where it begins.
+const LINE_BYTES: usize = HEAD_BYTES + 8;
+
+fn head(content: Content) -> Vec<u8> {
+    [&content.digest.0[..], &content.bytes.to_be_bytes()].concat()
+}
+
+/// None: it is too short.
+pub fn parse_head(head: &[u8]) -> Option<Content> {
+    let (digest, rest) = head.split_first_chunk()?;
+    Some(Content {
+        digest: Digest(*digest),
+        bytes: u64::from_be_bytes(*rest.first_chunk()?),
+    })
+}
+
+/// Where each content lies in the archive. On the disk, because there may be millions.
+#[derive(Debug)]
+pub(crate) struct Archive {
+    index: File,
+    lines: u64,
+    pub(crate) bytes: u64,
+    /// What no answering node has counts as lost: the others may be gone for good.
+    is_local: bool,
+}
+
+impl Archive {
+    /// The index lies in `dir`, without a name.
+    pub(crate) fn of(view: &dyn View, dir: &Path, is_local: bool) -> io::Result<Self> {
+        let mut index = BufWriter::new(tempfile::tempfile_in(dir)?);
+        let (mut lines, mut bytes) = (0, 0_u64);
+        each_named(view, |content| {
+            index.write_all(&head(content))?;
+            index.write_all(&bytes.to_be_bytes())?;
+            lines += 1;
+            bytes += HEAD_BYTES as u64 + content.bytes;
+            Ok(())
+        })?;
+        Ok(Self {
+            index: index.into_inner()?,
+            lines,
+            bytes,
+            is_local,
+        })
+    }
+
+    fn line(&self, number: u64) -> io::Result<(u64, Content)> {
+        let mut line = [0; LINE_BYTES];
+        self.index.read_exact_at(&mut line, number * LINE_BYTES as u64)?;
+        let begin = u64::from_be_bytes(*line.last_chunk().expect("a line ends with it"));
+        Ok((begin, parse_head(&line).expect("a line begins with it")))
+    }
+
+    /// The contents that have a part in this range, and where their heads begin.
+    fn within(&self, range: Range<u64>) -> io::Result<Vec<(u64, Content)>> {
+        let (mut low, mut high) = (0, self.lines);
+        while high - low > 1 {
+            let middle = low.midpoint(high);
+            match self.line(middle)?.0 <= range.start {
+                true => low = middle,
+                false => high = middle,
+            }
+        }
+        let lines = (low..self.lines).map(|number| self.line(number));
+        let is_after = |line: &io::Result<(u64, Content)>| line.as_ref().is_ok_and(|(begin, _)| *begin >= range.end);
+        lines.take_while(|line| !is_after(line)).collect()
+    }
+}
+
+impl<S: StateStore> Files<S> {
+    /// Appends a part of the archive to `piece`.
+    pub(crate) async fn read_archive(
+        self: &Arc<Self>,
+        archive: Arc<Archive>,
+        range: Range<u64>,
+        piece: &mut Vec<u8>,
+    ) -> io::Result<()> {
+        let (Range { start, end }, is_local) = (range, archive.is_local);
+        let part_of =
+            |begin: u64, bytes: u64| start.saturating_sub(begin).min(bytes)..end.saturating_sub(begin).min(bytes);
+        for (begin, content) in self.on_disk(move |_| archive.within(start..end)).await? {
+            let part = part_of(begin, HEAD_BYTES as u64);
+            piece.extend(&head(content)[part.start as usize..part.end as usize]);
+            let part = part_of(begin + HEAD_BYTES as u64, content.bytes);
+            let filled = piece.len() + (part.end - part.start) as usize;
+            let mut blocks = self.read(content, part);
+            while let Some(block) = blocks.next().await {
+                match block {
+                    Ok(block) => piece.extend_from_slice(&block),
+                    Err(missing) if is_local || missing.lacking.len() >= self.core.book.members().len() => {
+                        tracing::warn!(digest = %content.digest, "a backup lacks a file that no node has");
+                        piece.resize(filled, 0);
+                        break;
+                    }
+                    Err(missing) => return Err(io::Error::other(format!("{}: {missing}", content.digest))),
+                }
+            }
+        }
+        Ok(())
+    }
+}

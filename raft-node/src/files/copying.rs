@@ -1,0 +1,126 @@
+//! A node gets its own copy of a content. All who want the same content share one copy, which goes on when they leave.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use bytes::Bytes;
+use futures::TryStreamExt;
+use quorate_state_machine::contents::{Content, Digest};
+use quorate_storage::files::ContentWriter;
+use quorate_storage::state::StateStore;
+use tokio::sync::watch;
+
+use super::Files;
+use super::reading::Missing;
+use crate::peers::files::FileReply;
+use crate::tasks::spawn_vital;
+
+/// Copies under way. One more is refused, and asked for again.
+const COPIES_MAX: usize = 64;
+/// Blocks on their way for one copy, so that the network works while the disk does.
+const BLOCKS_AT_ONCE: usize = 2;
+
+#[derive(Debug, Clone, thiserror::Error)]
+pub(super) enum CopyError {
+    #[error("{COPIES_MAX} other files are being copied")]
+    Busy,
+    #[error("the disk is full")]
+    DiskFull,
+    #[error(transparent)]
+    Missing(#[from] Missing),
+    #[error("{0}")]
+    Failed(String),
+}
+
+impl From<io::Error> for CopyError {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Self::DiskFull,
+            _ => Self::Failed(format!("failed to store the file: {error}")),
+        }
+    }
+}
+
+type UnderWay = BTreeMap<Digest, watch::Receiver<Option<Result<(), CopyError>>>>;
+
+/// The lock is held for a look-up, never across an await.
+#[derive(Default)]
+pub(super) struct Copies(Mutex<UnderWay>);
+
+impl Copies {
+    fn under_way(&self) -> MutexGuard<'_, UnderWay> {
+        self.0.lock().expect("no panic while the lock is held")
+    }
+}
+
+impl<S: StateStore> Files<S> {
+    /// For the node that takes an upload.
+    pub(super) async fn hold(self: &Arc<Self>, content: Content, from: u64) -> FileReply {
+        match self.copy(content, from).await {
+            Ok(()) => FileReply::Done,
+            Err(CopyError::Busy) => FileReply::NotYet,
+            Err(CopyError::DiskFull) => FileReply::DiskFull,
+            Err(error) => FileReply::Failed(error.to_string()),
+        }
+    }
+
+    /// Returns when this node has a sound, synced copy. `from` is asked for it first.
+    pub(super) async fn copy(self: &Arc<Self>, content: Content, from: u64) -> Result<(), CopyError> {
+        let mut outcome = {
+            let mut under_way = self.copies.under_way();
+            if under_way.len() >= COPIES_MAX && !under_way.contains_key(&content.digest) {
+                return Err(CopyError::Busy);
+            }
+            let begin = || {
+                let (files, (tell, outcome)) = (self.clone(), watch::channel(None));
+                spawn_vital("copying a file", self.core.on_fatal.clone(), async move {
+                    let copied = files.fetch(content, from).await;
+                    files.copies.under_way().remove(&content.digest);
+                    tell.send_replace(Some(copied));
+                });
+                outcome
+            };
+            under_way.entry(content.digest).or_insert_with(begin).clone()
+        };
+        let ended = outcome.wait_for(Option::is_some).await.ok();
+        let ended = ended.and_then(|ended| ended.clone());
+        ended.unwrap_or_else(|| Err(CopyError::Failed("the node is shutting down".to_owned())))
+    }
+
+    async fn fetch(self: &Arc<Self>, content: Content, from: u64) -> Result<(), CopyError> {
+        if self.on_disk(move |dir| dir.hold(content)).await? {
+            return Ok(());
+        }
+        if !self.core.disk.has_room_for(content.bytes) {
+            return Err(CopyError::DiskFull);
+        }
+        let mut writer = self.on_disk(|dir| dir.begin()).await?;
+        let mut blocks = self.read_from(from, content, 0..content.bytes, BLOCKS_AT_ONCE);
+        while let Some(block) = blocks.try_next().await? {
+            writer = self.write(writer, block).await?;
+        }
+        if writer.content() != content {
+            return Err(CopyError::Failed("what the others gave has another digest".to_owned()));
+        }
+        self.finish(writer).await.map(drop)
+    }
+
+    /// Files never take the space that is kept free for the log.
+    pub(super) async fn write(&self, mut writer: ContentWriter, bytes: Bytes) -> Result<ContentWriter, CopyError> {
+        if self.core.disk.is_low() {
+            return Err(CopyError::DiskFull);
+        }
+        Ok(self.on_disk(move |_| writer.write(&bytes).map(|()| writer)).await?)
+    }
+
+    pub(super) async fn finish(&self, writer: ContentWriter) -> Result<Content, CopyError> {
+        let (was_here, content) = self
+            .on_disk(move |dir| Ok((dir.has(writer.content()), writer.finish()?)))
+            .await?;
+        if !was_here {
+            self.disk_bytes.add(content.bytes.cast_signed());
+        }
+        Ok(content)
+    }
+}

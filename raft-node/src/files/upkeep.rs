@@ -1,0 +1,114 @@
+//! In the background a node reads all its contents, to find damage while others still have sound copies, and removes
+//! those that the state does not name.
+
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use quorate_state_machine::{Revision, SpaceId, contents};
+use quorate_storage::files::{FileDir, blocks};
+use quorate_storage::state::StateStore;
+use tokio::time::sleep;
+
+use super::Files;
+use super::upload::SPREAD_MAX;
+use crate::peers::files::FileReply;
+
+/// After each block that is checked: at most 16 MiB a second.
+const CHECK_PAUSE: Duration = Duration::from_millis(16);
+/// From the end of one check to the next.
+const CHECK_EVERY: Duration = Duration::from_hours(24);
+const SWEEP_EVERY: Duration = Duration::from_mins(30);
+/// A content that the state does not name stays so long: it may be an upload whose entry is still to come.
+const UNNAMED_STAYS: Duration = Duration::from_hours(1);
+const _: () = assert!(2 * SPREAD_MAX.as_secs() <= UNNAMED_STAYS.as_secs());
+
+impl<S: StateStore> Files<S> {
+    pub(super) async fn keep_checking(self: Arc<Self>) {
+        // After a crash the state lacks the newest contents until the log is applied again.
+        let mut applied = self.core.applied.clone();
+        if applied.wait_for(|now| self.core.has_recovered(now)).await.is_err() {
+            return;
+        }
+        loop {
+            if let Err(error) = self.check().await {
+                tracing::warn!(%error, "failed to check the stored files");
+            }
+            sleep(CHECK_EVERY).await;
+        }
+    }
+
+    /// Reading is enough: what is found damaged is fetched again.
+    async fn check(&self) -> io::Result<()> {
+        let mut after = Revision(0);
+        loop {
+            let page = self.named_after(after).await?;
+            let Some(&(last, _)) = page.last() else { return Ok(()) };
+            for (_, content) in page {
+                for block in 0..blocks(content) {
+                    sleep(CHECK_PAUSE).await;
+                    if self.read_here(content, block).await == FileReply::Lacking {
+                        break;
+                    }
+                }
+            }
+            after = last;
+        }
+    }
+
+    pub(super) async fn keep_sweeping(self: Arc<Self>) {
+        // The first round only takes notes, so it needs no leader.
+        let mut is_current = false;
+        let mut now = Instant::now();
+        loop {
+            let backup = self.core.backups.oldest_began();
+            let state = self.core.state.clone();
+            let is_due = move |since| is_current && is_due(since, now, backup);
+            match self.on_disk(move |dir| sweep(dir, &state, is_due)).await {
+                Ok(bytes) => self.disk_bytes.set(bytes.cast_signed()),
+                Err(error) => tracing::warn!(%error, "failed to remove files that nothing names"),
+            }
+            sleep(SWEEP_EVERY).await;
+            now = Instant::now();
+            // A state that is behind does not name the newest contents.
+            is_current = self.core.catch_up().await.is_ok();
+        }
+    }
+}
+
+/// A backup that began before the content was found unnamed may still name it.
+fn is_due(unnamed_since: Instant, now: Instant, oldest_backup: Option<Instant>) -> bool {
+    now - unnamed_since >= UNNAMED_STAYS && oldest_backup.is_none_or(|began| unnamed_since < began)
+}
+
+/// Returns the bytes that were there.
+fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> bool) -> io::Result<u64> {
+    let mut total = 0;
+    for first_byte in 0..=u8::MAX {
+        let (digests, bytes) = dir.list(first_byte)?;
+        total += bytes;
+        for digest in digests {
+            let is_named = state.read_once(|view| contents::is_kept(view, SpaceId::MAIN, digest));
+            match is_named.map_err(io::Error::other)? {
+                true => dir.spare(digest),
+                false => dir.sweep(digest, Instant::now(), &is_due)?,
+            }
+        }
+    }
+    Ok(total)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unnamed_content_stays_for_an_hour_and_for_backups_that_may_name_it() {
+        let begin = Instant::now();
+        let at = |minutes| begin + Duration::from_mins(minutes);
+        assert!(!is_due(at(10), at(69), None));
+        assert!(is_due(at(10), at(70), None));
+        assert!(!is_due(at(10), at(700), Some(at(9))));
+        assert!(is_due(at(10), at(70), Some(at(11))));
+    }
+}
