@@ -3,7 +3,7 @@
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 
-use super::contents::{self, Counted};
+use super::contents::{self, Counted, Destination};
 use super::folder::Folder;
 use super::{Stored, size};
 use crate::cli::exit::Failure;
@@ -58,7 +58,7 @@ impl Verify {
             taken_at: manifest.taken_at.clone(),
             pieces: folder.pieces(),
             bytes: manifest.bytes,
-            contents: contents::read(&folder, None, |_| true).await?,
+            contents: contents::read(&folder, Destination::Nowhere, |_| true).await?,
             encrypted: manifest.encryption.is_some(),
         };
         output.value(&verified, || {

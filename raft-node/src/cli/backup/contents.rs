@@ -1,5 +1,9 @@
 //! Reads the contents of users' files from a backup, one after the other, with one piece in memory.
 
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::Path;
+
 use bytes::Bytes;
 use quorate_state_machine::contents::Content;
 use quorate_storage::files::FileDir;
@@ -28,11 +32,19 @@ impl Counted {
     }
 }
 
-/// Checks the wanted contents against their digests, and stores them if there is an `into`. What is there of an earlier
-/// attempt is kept.
+#[derive(Clone, Copy)]
+pub(super) enum Destination<'a> {
+    Nowhere,
+    /// What is there of an earlier attempt is kept.
+    Node(&'a FileDir),
+    /// A folder of plain files, named by their digests.
+    Plain(&'a Path),
+}
+
+/// Checks the wanted contents against their digests, and stores those that are whole.
 pub(super) async fn read(
     folder: &Folder<'_>,
-    into: Option<&FileDir>,
+    into: Destination<'_>,
     is_wanted: impl Fn(Content) -> bool,
 ) -> Result<Counted, Failure> {
     let (begin, end) = (folder.manifest.state_bytes(), folder.manifest.bytes);
@@ -48,17 +60,17 @@ pub(super) async fn read(
     };
     while reader.at < end {
         let mut head = Vec::new();
-        let keep = |bytes: &[u8]| std::io::Write::write_all(&mut head, bytes);
-        reader.take(HEAD_BYTES as u64, keep).await?;
+        reader.take(HEAD_BYTES as u64, |bytes| head.write_all(bytes)).await?;
         let content = parse_head(&head).expect("all of it was taken");
         counted.files += u64::from(is_wanted(content));
-        if !is_wanted(content) || into.is_some_and(|dir| dir.hold(content).unwrap_or_default()) {
+        if !is_wanted(content) || matches!(into, Destination::Node(dir) if dir.hold(content).unwrap_or_default()) {
             reader.at = reader.at.saturating_add(content.bytes);
             continue;
         }
         let is_whole = match into {
-            Some(dir) => reader.store(content, dir).await?,
-            None => reader.check(content).await?,
+            Destination::Node(dir) => reader.store(content, dir).await?,
+            Destination::Nowhere => reader.check(content, io::sink()).await?,
+            Destination::Plain(dir) => reader.extract(content, &dir.join(content.digest.to_string())).await?,
         };
         counted.files_lost += u64::from(!is_whole);
     }
@@ -85,17 +97,25 @@ impl Reader<'_> {
         Ok(is_whole)
     }
 
-    async fn check(&mut self, content: Content) -> Result<bool, Failure> {
+    async fn extract(&mut self, content: Content, path: &Path) -> Result<bool, Failure> {
+        let is_whole = self.check(content, File::create(path).map_err(Failure::local)?).await?;
+        if !is_whole {
+            fs::remove_file(path).map_err(Failure::local)?;
+        }
+        Ok(is_whole)
+    }
+
+    async fn check(&mut self, content: Content, mut to: impl Write) -> Result<bool, Failure> {
         let mut hash = Sha256::new();
         let add = |bytes: &[u8]| {
             hash.update(bytes);
-            Ok(())
+            to.write_all(bytes)
         };
         self.take(content.bytes, add).await?;
         Ok(hash.finalize()[..] == content.digest.0)
     }
 
-    async fn take(&mut self, mut left: u64, mut to: impl FnMut(&[u8]) -> std::io::Result<()>) -> Result<(), Failure> {
+    async fn take(&mut self, mut left: u64, mut to: impl FnMut(&[u8]) -> io::Result<()>) -> Result<(), Failure> {
         let folder = self.folder;
         let cut_short = || Failure::damaged(format!("{} ends in the middle of a file", folder.name));
         let piece_bytes = folder.manifest.piece_bytes.max(1);

@@ -3,6 +3,7 @@
 //! A backup is a folder: pieces, whose names have their digests, and at last `manifest.json`. Without that it is
 //! unfinished, and is never taken for a whole one.
 
+mod attachments;
 mod authors;
 mod bucket;
 mod check;

@@ -11,6 +11,7 @@ use quorate_state_machine::{
 };
 use serde_json::{Value, json};
 
+use super::attachments::Attachments;
 use super::authors::Authors;
 
 /// The contract's largest page.
@@ -95,6 +96,7 @@ pub(super) fn write_some(
     mut last: Seq,
     lines: &mut impl Write,
     authors: &mut Authors,
+    attachments: &mut Attachments,
 ) -> anyhow::Result<Option<Seq>> {
     for _ in 0..PAGES_AT_ONCE {
         let changes = GetChanges {
@@ -106,7 +108,8 @@ pub(super) fn write_some(
         for item in &page.items {
             if let RoomChangeBody::Message(message) = &item.body {
                 last = message.seq;
-                writeln!(lines, "{}", line(message, authors.name_of(message))?)?;
+                let line = line(message, authors.name_of(message), attachments.ids_of(message)?)?;
+                writeln!(lines, "{line}")?;
             }
         }
         if !page.more {
@@ -130,7 +133,7 @@ fn refused(code: Code) -> anyhow::Error {
 }
 
 /// As `quorate export` writes it, as far as an import reads it.
-fn line(message: &Message, sender: String) -> anyhow::Result<Value> {
+fn line(message: &Message, sender: String, file_ids: Vec<String>) -> anyhow::Result<Value> {
     let time = |ms: u64| anyhow::Ok(format!("{:.3}", Timestamp::from_millisecond(i64::try_from(ms)?)?));
     let mut line = json!({
         "seq": message.seq.0,
@@ -144,6 +147,7 @@ fn line(message: &Message, sender: String) -> anyhow::Result<Value> {
         }
     };
     set("text", message.text.clone().map(Value::from));
+    set("file_ids", (!file_ids.is_empty()).then(|| file_ids.into()));
     set("client_id", message.client_id.clone().map(Value::from));
     set("reply_to", message.reply_to.map(|seq| seq.0.into()));
     set("thread", message.thread.0.map(|seq| seq.0.into()));

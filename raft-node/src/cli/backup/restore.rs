@@ -13,7 +13,7 @@ use quorate_storage::transfer::{FileEntry, PieceWriter, Pieces};
 use raft_node::founding::begin_new_life;
 use serde::Serialize;
 
-use super::contents::{self, Counted};
+use super::contents::{self, Counted, Destination};
 use super::folder::Folder;
 use super::{Stored, begins_us, room, size};
 use crate::cli::exit::Failure;
@@ -106,7 +106,7 @@ async fn fill(folder: &Folder<'_>, dir: &Path) -> Result<Counted, Failure> {
     let checkpoint = seed.incoming_dir().join("state");
     unpack(folder, &checkpoint).await?;
     let files = FileDir::open(&seed.files_dir()).map_err(Failure::local)?;
-    let counted = contents::read(folder, Some(&files), |_| true).await?;
+    let counted = contents::read(folder, Destination::Node(&files), |_| true).await?;
     begin_state(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "the restored state has failed"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;

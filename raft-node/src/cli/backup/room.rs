@@ -14,6 +14,7 @@ use quorate_storage::state::look_at_copy;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::attachments::Attachments;
 use super::authors::Authors;
 use super::folder::Folder;
 use super::interrupt::or_interrupted;
@@ -56,20 +57,21 @@ pub(super) async fn restore(
         // The name of the file is part of what tells an import that goes on from another one.
         let file = format!("{}-{}.jsonl", folder.name, name.replace('/', "%2F"));
         let lines = work.path().join(file);
-        let mut authors = Authors::default();
-        write_lines(&state, name, &lines, &mut authors).await?;
+        let (mut authors, mut attachments) = (Authors::default(), Attachments::default());
+        write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         authors.look_up(client, &state, begun).await?;
-        if authors.renamed().next().is_some() {
-            write_lines(&state, name, &lines, &mut authors).await?;
+        let lost = attachments.upload(client, folder, work.path()).await?;
+        if authors.renamed().next().is_some() || !attachments.is_empty() {
+            write_lines(&state, name, &lines, &mut authors, &mut attachments).await?;
         }
         target.make(&old.room).await?;
         let left_out = target.add(&old.members).await?;
         import::jsonl(client, &lines, target.name, output).await?;
         target.finish(&old.room).await?;
         let renamed = authors.renamed().map(|(old, new)| format!("{old} ({new})"));
-        Ok::<_, Failure>((left_out, renamed.collect::<Vec<_>>()))
+        Ok::<_, Failure>((left_out, renamed.collect::<Vec<_>>(), lost))
     }));
-    let (left_out, renamed) = restored.await?;
+    let (left_out, renamed, lost) = restored.await?;
     let room = target.name;
     for (what, names) in [
         (
@@ -80,6 +82,7 @@ pub(super) async fn restore(
             "these have another name now, because theirs leads to somebody else".to_owned(),
             renamed,
         ),
+        ("these files were lost before the backup was taken".to_owned(), lost),
     ] {
         if !names.is_empty() {
             let _ = writeln!(std::io::stderr(), "quorate: {what}: {}", visible(&some_of(&names)));
@@ -110,14 +113,22 @@ fn private_dir(parent: &Path) -> Result<TempDir, Failure> {
         .map_err(Failure::Local)
 }
 
-async fn write_lines(state: &Path, name: &str, path: &Path, authors: &mut Authors) -> Result<(), Failure> {
+async fn write_lines(
+    state: &Path,
+    name: &str,
+    path: &Path,
+    authors: &mut Authors,
+    attachments: &mut Attachments,
+) -> Result<(), Failure> {
     let failed = || format!("failed to write {}", path.display());
     let file = File::create(path).with_context(failed).map_err(Failure::Local)?;
     let mut lines = BufWriter::new(file);
     let mut next = Some(Seq(0));
     while let Some(last) = next {
-        let wrote =
-            look_at_copy(state, |view, _| write_some(view, name, last, &mut lines, authors)).map_err(Failure::local)?;
+        let wrote = look_at_copy(state, |view, _| {
+            write_some(view, name, last, &mut lines, authors, attachments)
+        })
+        .map_err(Failure::local)?;
         next = wrote.map_err(Failure::Local)?;
         // A signal is noticed here.
         tokio::task::yield_now().await;

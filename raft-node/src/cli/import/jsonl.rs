@@ -36,6 +36,9 @@ struct Given {
     thread: Option<u64>,
     mentions: Option<Mentions>,
     attributes: Option<Attributes>,
+    /// Of files that were uploaded to this cluster. The `files` of an export may be of another one.
+    #[serde(default)]
+    file_ids: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -125,6 +128,7 @@ impl Format for JsonLines {
         post.reply_to = given.reply_to.and_then(|seq| self.seq_here(seq));
         post.thread = given.thread.and_then(|seq| self.seq_here(seq));
         post.mentions = given.mentions;
+        post.files = given.file_ids;
         Ok(post)
     }
 

@@ -1,0 +1,69 @@
+//! The files of a room that comes back. The running cluster may have removed them, so they are uploaded again.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use quorate_client::{Client, Upload};
+use quorate_state_machine::files::{File, FileId, unpack};
+use quorate_state_machine::{Fatal, Message};
+
+use super::contents::{self, Destination};
+use super::folder::Folder;
+use crate::cli::exit::Failure;
+use crate::cli::progress::Progress;
+
+#[derive(Debug, Default)]
+pub(super) struct Attachments {
+    met: BTreeMap<FileId, File>,
+    /// Their ids in the running cluster.
+    uploaded: BTreeMap<FileId, String>,
+}
+
+impl Attachments {
+    /// The new ids of those files of a message that are uploaded by now.
+    pub(super) fn ids_of(&mut self, message: &Message) -> Result<Vec<String>, Fatal> {
+        let mut ids = Vec::new();
+        for file in unpack(&message.files.0)? {
+            ids.extend(self.uploaded.get(&file.id).cloned());
+            self.met.insert(file.id, file);
+        }
+        Ok(ids)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.met.is_empty()
+    }
+
+    /// Uploads all that were met, by way of `dir`. Returns the names of those that the backup lacks.
+    pub(super) async fn upload(
+        &mut self,
+        client: &Client,
+        folder: &Folder<'_>,
+        dir: &Path,
+    ) -> Result<Vec<String>, Failure> {
+        let mut lost = Vec::new();
+        if self.is_empty() {
+            return Ok(lost);
+        }
+        let wanted: BTreeSet<_> = self.met.values().map(|file| file.content.digest).collect();
+        contents::read(folder, Destination::Plain(dir), |content| {
+            wanted.contains(&content.digest)
+        })
+        .await?;
+        let mut progress = Progress::counting("files", &folder.name, self.met.len() as u64, 0);
+        for (done, (id, file)) in (1..).zip(&self.met) {
+            let path = dir.join(file.content.digest.to_string());
+            if !path.exists() {
+                lost.push(file.name.clone().unwrap_or_else(|| id.to_string()));
+                continue;
+            }
+            let upload = Upload::of_path(path).await.map_err(Failure::local)?;
+            // A restore that is repeated gets the same ids, and so sends the same batches.
+            let client = client.with_key(&format!("restore:{id}"))?;
+            let uploaded = client.upload(&upload.named(file.name.clone())).await?;
+            self.uploaded.insert(*id, uploaded.id);
+            progress.at(done);
+        }
+        Ok(lost)
+    }
+}
