@@ -22,12 +22,16 @@ import web
 CLIENTS = 4
 # Of each client, before the leader goes and after that.
 ANSWERS = 20
+# Caddy sends a node that hangs nothing new, but never ends what that node has already. So its clients have to give up by
+# themselves, as the manual says. HAProxy must do without that.
+CADDY_CLIENT_TIMEOUT_S = 5
 
 
 class Clients:
     """Writers, readers and one stream. Each repeats what failed, a write with the same key, as an app would."""
 
-    def __init__(self, port, certificate, room):
+    def __init__(self, port, certificate, room, timeout):
+        self.timeout = timeout
         self.port, self.certificate, self.path = port, certificate, f"/v1/rooms/{room}"
         self.over = threading.Event()
         # Of each client: when it began to wait, and when it had its answer.
@@ -40,7 +44,7 @@ class Clients:
             thread.start()
 
     def client(self):
-        return web.Client(self.port, self.certificate, user="ada")
+        return web.Client(self.port, self.certificate, user="ada", timeout=self.timeout)
 
     def repeat(self, waits, ask, with_key=False):
         client = self.client()
@@ -121,7 +125,8 @@ def main(fault, folder, certificate, nodes_folder, rounds, *ports):
         room = f"{fault}-{proxy.name}-{turn}"
         web.Client(ports[0]).must("POST", "/v1/rooms", {"room": room, "kind": "group", "members": ["ada"]})
         with proxy.run(pathlib.Path(folder) / room, certificate, ports) as port:
-            clients = Clients(port, certificate, room)
+            gives_up = fault == "pause" and proxy.name == "Caddy"
+            clients = Clients(port, certificate, room, CADDY_CLIENT_TIMEOUT_S if gives_up else web.TIMEOUT_S)
             try:
                 clients.wait_for_answers(0)
                 leader = cluster(nodes_folder, "leader").strip()
