@@ -82,7 +82,7 @@ impl<S: StateStore> NodeCore<S> {
         let standing = Standing::of(&membership);
         for (id, member) in standing.nodes.iter().filter(|(id, _)| !standing.voters.contains(id)) {
             let matched = replication.get(id).copied().flatten().map_or(0, |log_id| log_id.index);
-            let files = if self.names_files() {
+            let files = if self.newest_file().is_some() {
                 "; it votes when it has all files too"
             } else {
                 ""
@@ -297,7 +297,7 @@ impl<S: StateStore> NodeCore<S> {
                 )));
             }
             self.check_quorum_in_time(&standing, None, Some(id)).await?;
-            if !self.have_all_files(&standing.voters_after(None, Some(id)), None).await {
+            if !self.have_all_files(&(&standing.voters - &[id].into())).await {
                 return Err(AdminRefusal::Conflict(
                     "the nodes that would be left are still copying files: ask again later".to_owned(),
                 ));

@@ -191,8 +191,11 @@ fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Re
     let mut lost = 0;
     let adopt = |content| {
         for survivor in all {
-            if into.adopt(&FileDir::at_rest(&survivor.held.files_dir()), content)? {
-                return Ok(());
+            match into.adopt(&FileDir::at_rest(&survivor.held.files_dir()), content) {
+                Ok(true) => return Ok(()),
+                Err(error) if error.kind() == std::io::ErrorKind::StorageFull => return Err(error),
+                // One picture on a failing disk must not stop the recovery.
+                Ok(false) | Err(_) => {}
             }
         }
         lost += 1;

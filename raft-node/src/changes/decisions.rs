@@ -20,11 +20,6 @@ impl Standing {
         }
     }
 
-    pub(super) fn voters_after(&self, added: Option<u64>, removed: Option<u64>) -> BTreeSet<u64> {
-        let all = self.voters.iter().copied().chain(added);
-        all.filter(|id| Some(*id) != removed).collect()
-    }
-
     pub(super) fn learner(&self) -> Option<(u64, &Member)> {
         let mut nodes = self.nodes.iter();
         nodes
@@ -45,7 +40,11 @@ pub(super) fn check_quorum_with(
     added: Option<u64>,
     removed: Option<u64>,
 ) -> Result<(), AdminRefusal> {
-    let after = standing.voters_after(added, removed);
+    let mut after = standing.voters.clone();
+    after.extend(added);
+    if let Some(removed) = removed {
+        after.remove(&removed);
+    }
     let alive_after = |id| alive.contains(&id) || Some(id) == added;
     if has_quorum(&after, alive_after) && has_quorum(&standing.voters, |id| alive.contains(&id)) {
         return Ok(());

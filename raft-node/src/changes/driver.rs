@@ -77,11 +77,8 @@ impl<S: StateStore> NodeCore<S> {
             let last = metrics.last_log_index.unwrap_or(0);
             matched.is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
         };
-        if !caught_up
-            || !self
-                .have_all_files(&standing.voters_after(Some(id), replaces), Some(id))
-                .await
-        {
+        // If the new voter has all files, none of them has fewer copies afterwards.
+        if !caught_up || !self.have_all_files(&[id].into()).await {
             return;
         }
         let alive = self.answered_within(self.contact.lease());

@@ -223,7 +223,7 @@ fn text(report: &Report) -> String {
             });
             if done.files_lost > 0 {
                 lines.push(format!(
-                    "{} uploaded files are lost: these directories do not have them",
+                    "{} uploaded files are lost: they are missing here, or could not be copied whole",
                     done.files_lost
                 ));
             }

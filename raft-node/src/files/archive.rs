@@ -114,7 +114,10 @@ impl<S: StateStore> Files<S> {
                         piece.resize(filled, 0);
                         break;
                     }
-                    Err(missing) => return Err(io::Error::other(format!("{}: {missing}", content.digest))),
+                    Err(missing) => {
+                        let advice = "start the other nodes, or leave it out with --local";
+                        return Err(io::Error::other(format!("{}: {missing}; {advice}", content.digest)));
+                    }
                 }
             }
         }

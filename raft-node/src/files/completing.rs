@@ -1,5 +1,5 @@
 //! Every node gets every content that its state names: those that it missed while it was away, and all of them if it is
-//! new. Neither log nor snapshot carries them, so a change of the voters waits until a majority of the new ones has all.
+//! new. Neither log nor snapshot carries them, so a change of the voters waits for them.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -15,9 +15,11 @@ use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 
 use super::copying::CopyError;
+use super::reading::Missing;
 use super::{ANSWER_WITHIN, Files};
 use crate::node::NodeCore;
 use crate::peers::files::{FileReply, FileRequest};
+use crate::peers::frame::{Purpose, Request};
 use crate::quorum::{each_has_quorum, has_quorum};
 
 /// How often the state is asked for new contents.
@@ -63,6 +65,8 @@ struct Walk {
     reason: String,
     /// One of them is not lost: waiting may bring it.
     is_behind: bool,
+    /// These may have what counts as lost. After a restore one node has the only copies.
+    silent: BTreeSet<u64>,
 }
 
 impl<S: StateStore> Files<S> {
@@ -71,8 +75,8 @@ impl<S: StateStore> Files<S> {
         let (mut walk, mut rested) = (Walk::default(), Instant::now());
         loop {
             let began = Instant::now();
-            let is_again =
-                began >= rested && (completeness.is_doubted.swap(false, Ordering::Relaxed) || walk.missing > 0);
+            let is_again = self.any_answers(&walk.silent).await
+                || began >= rested && (completeness.is_doubted.swap(false, Ordering::Relaxed) || walk.missing > 0);
             if is_again {
                 walk = Walk::default();
                 completeness.through.send_replace(Revision(0));
@@ -115,33 +119,53 @@ impl<S: StateStore> Files<S> {
                 .collect();
             let mut copies = stream::iter(copies).buffer_unordered(COPIES_AT_ONCE);
             while let Some(copied) = copies.next().await {
-                let Err(error) = copied else { continue };
-                walk.missing = walk.missing.saturating_add(1);
-                walk.is_behind |= !self.is_lost(&error);
-                walk.reason = error.to_string();
+                if let Err(error) = copied {
+                    self.note(walk, &error);
+                }
             }
             walk.after = last;
         }
     }
 
-    /// A majority had it, and now a majority lacks it. It is still asked for, but must not keep dead nodes from being
+    /// A content that a majority lacks counts as lost. It is still asked for, but must not keep dead nodes from being
     /// replaced.
-    fn is_lost(&self, error: &CopyError) -> bool {
-        let CopyError::Missing(missing) = error else {
-            return false;
-        };
-        each_has_quorum(&self.voters(), |node| missing.lacking.contains(&node))
+    fn note(&self, walk: &mut Walk, error: &CopyError) {
+        walk.missing = walk.missing.saturating_add(1);
+        walk.reason = error.to_string();
+        match error {
+            CopyError::Missing(Missing { lacking })
+                if each_has_quorum(&self.voters(), |node| lacking.contains(&node)) =>
+            {
+                let members = self.core.book.members().into_keys();
+                walk.silent.extend(members.filter(|node| !lacking.contains(node)));
+            }
+            _ => walk.is_behind = true,
+        }
+    }
+
+    async fn any_answers(&self, nodes: &BTreeSet<u64>) -> bool {
+        for &node in nodes {
+            if self
+                .core
+                .pool
+                .call(node, Purpose::Files, Request::Status, LOOK_EVERY)
+                .await
+                .is_ok()
+            {
+                return true;
+            }
+        }
+        false
     }
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Whether a majority of these voters has all files, and the one that is `added` does.
-    pub(crate) async fn have_all_files(&self, voters: &BTreeSet<u64>, added: Option<u64>) -> bool {
-        if !self.names_files() {
+    /// Whether a majority of these nodes has all files.
+    pub(crate) async fn have_all_files(&self, voters: &BTreeSet<u64>) -> bool {
+        let Some(revision) = self.newest_file() else {
             return true;
-        }
+        };
         let Some(files) = &self.own_files() else { return false };
-        let revision = self.applied.borrow().revision;
         let request = FileRequest::HasAll { revision };
         let mut asked = FuturesUnordered::new();
         for &node in voters {
@@ -155,8 +179,7 @@ impl<S: StateStore> NodeCore<S> {
         let mut complete = BTreeSet::new();
         while let Ok(Some((node, reply))) = timeout(2 * ANSWER_WITHIN, asked.next()).await {
             complete.extend((reply == FileReply::Done).then_some(node));
-            let is_complete = |node| complete.contains(&node);
-            if has_quorum(voters, is_complete) && added.is_none_or(is_complete) {
+            if has_quorum(voters, |node| complete.contains(&node)) {
                 return true;
             }
         }

@@ -140,12 +140,11 @@ impl<S: StateStore> NodeCore<S> {
         self.files.get()?.upgrade()
     }
 
-    /// Whether the state names any content.
-    pub(crate) fn names_files(&self) -> bool {
-        let first = self
-            .state
-            .read_once(|view| contents::after(view, SpaceId::MAIN, Revision(0), 1));
-        !first.is_ok_and(|first| first.is_empty())
+    /// When the state came to name its newest content. None: it names none.
+    pub(crate) fn newest_file(&self) -> Option<Revision> {
+        let newest = self.state.read_once(|view| contents::newest(view, SpaceId::MAIN));
+        // A state that cannot be read must not pass for one without files.
+        newest.unwrap_or(Some(Revision(u64::MAX)))
     }
 }
 

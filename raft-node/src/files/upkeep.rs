@@ -85,7 +85,10 @@ fn is_due(unnamed_since: Instant, now: Instant, oldest_backup: Option<Instant>) 
 fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> bool) -> io::Result<u64> {
     let mut total = 0;
     for first_byte in 0..=u8::MAX {
-        let (digests, bytes) = dir.list(first_byte)?;
+        let (digests, bytes) = dir.list(first_byte).unwrap_or_else(|error| {
+            tracing::warn!(%error, first_byte, "failed to list stored files");
+            Default::default()
+        });
         total += bytes;
         for digest in digests {
             let is_named = state.read_once(|view| contents::is_kept(view, SpaceId::MAIN, digest));

@@ -81,12 +81,12 @@ impl<S: StateStore> Files<S> {
 
     async fn have_held(&self, node: u64, content: Content) -> FileReply {
         let from = self.core.book.id;
-        let mut was_well = Instant::now();
+        let mut first_failure = None;
         loop {
             let asked = Instant::now();
             match self.ask(node, FileRequest::Hold { content, from }).await {
-                FileReply::NotYet => was_well = Instant::now(),
-                FileReply::Failed(_) if was_well.elapsed() < FAILING_MAX => {}
+                FileReply::NotYet => {}
+                FileReply::Failed(_) if first_failure.get_or_insert(asked).elapsed() < FAILING_MAX => {}
                 ended => return ended,
             }
             sleep(ASK_AGAIN_AFTER.saturating_sub(asked.elapsed())).await;

@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
+use nix::errno::Errno;
 use quorate_state_machine::contents::{Content, Digest};
 
 pub use self::writer::ContentWriter;
@@ -94,11 +95,10 @@ impl FileDir {
             return Err(io::Error::new(ErrorKind::InvalidInput, "there is no such block"));
         }
         let (whole, damaged) = (self.path(content.digest, WHOLE), self.path(content.digest, DAMAGED));
-        let Some(file) = if_found(File::open(&whole))? else {
-            let file = if_found(File::open(&damaged))?;
-            return Ok(file.and_then(|file| read_checked(&file, content, block).ok()));
-        };
-        match read_checked(&file, content, block) {
+        let read = |path| read_checked(&File::open(path)?, content, block);
+        match read(&whole) {
+            Err(error) if is_passing(&error) => Err(error),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(read(&damaged).ok()),
             Ok(bytes) => Ok(Some(bytes)),
             Err(error) => {
                 tracing::warn!(file = %whole.display(), block, %error, "a stored file is damaged");
@@ -208,6 +208,12 @@ fn read_checked(file: &File, content: Content, block: u64) -> io::Result<Vec<u8>
 /// It covers the digest too, so that a sound file under another's name counts as damaged.
 fn stored_sum(of_block: u32, digest: Digest) -> [u8; SUM_BYTES as usize] {
     crc32c::crc32c_append(of_block, &digest.0).to_be_bytes()
+}
+
+/// The process lacks something; the file may be sound.
+fn is_passing(error: &io::Error) -> bool {
+    let errno = error.raw_os_error().map(Errno::from_raw);
+    matches!(errno, Some(Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM))
 }
 
 fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {

@@ -56,6 +56,13 @@ pub fn after<V: View + ?Sized>(
         .collect()
 }
 
+/// The last revision that [`after`] gives. None: no content is kept.
+pub fn newest<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
+    let range = Group::all::<at::Kept>().range(space);
+    let last = view.scan(&range.start, &range.end, true, 1)?.pop();
+    last.map(|(key, _)| Ok(at::Kept::decode(&key)?.since)).transpose()
+}
+
 /// One more file has the content. At most once in a command.
 pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, content: Content) -> Result<(), Fatal> {
     let (digest, since) = (content.digest, context.rev);

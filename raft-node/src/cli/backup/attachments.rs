@@ -60,7 +60,9 @@ impl Attachments {
             let upload = Upload::of_path(path).await.map_err(Failure::local)?;
             // A restore that is repeated gets the same ids, and so sends the same batches.
             let client = client.with_key(&format!("restore:{id}"))?;
-            let uploaded = client.upload(&upload.named(file.name.clone())).await?;
+            let uploaded = client.upload(&upload.named(file.name.clone())).await;
+            let advice = "a file of the room was not uploaded: remove the cause, and repeat the command";
+            let uploaded = uploaded.map_err(|error| Failure::from(error).midway(advice.to_owned()))?;
             self.uploaded.insert(*id, uploaded.id);
             progress.at(done);
         }
