@@ -11,7 +11,7 @@ use crate::problem::Problem;
 use crate::token::{self, RootToken};
 use crate::{checks, percent};
 
-/// How callers are known on this node. The same on all nodes of a cluster, or they contradict each other.
+/// How callers are known on this node, and reached by it. The same on all nodes of a cluster, or they contradict each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Accounts {
     /// Whoever has no token is refused. Else he is whom `X-Quorate-User` names, and without it root.
@@ -28,6 +28,10 @@ pub struct Accounts {
     pub cors_origins: Vec<String>,
     /// Proxies whose word counts for where a client is, as it is counted when it signs in.
     pub trusted_proxies: Vec<IpNet>,
+    /// Networks that the URLs of users may lead to, besides public addresses.
+    pub outgoing_allowed: Vec<IpNet>,
+    /// How push services reach the operator: a `mailto:` or `https:` URL.
+    pub push_contact: Option<String>,
 }
 
 /// 30 days: a phone that is used now and then stays signed in.
@@ -43,6 +47,8 @@ impl Default for Accounts {
             issuers: Vec::new(),
             cors_origins: Vec::new(),
             trusted_proxies: Vec::new(),
+            outgoing_allowed: Vec::new(),
+            push_contact: None,
         }
     }
 }

@@ -15,9 +15,11 @@ use crate::inbox::index::Inbox;
 use crate::issuers::Issuers;
 use crate::kept::KeptMessages;
 use crate::metrics::Metrics;
+use crate::outgoing::Outgoing;
 use crate::password::Hasher;
 use crate::places::Places;
 use crate::presence::Presence;
+use crate::push::Push;
 use crate::rate_key::RateKey;
 use crate::rate_limit::{Rate, RateLimiter};
 use crate::replica::SharedReplica;
@@ -39,6 +41,8 @@ pub(crate) struct App {
     pub(crate) kept: KeptMessages,
     pub(crate) inbox: Inbox,
     pub(crate) presence: Arc<Presence>,
+    pub(crate) push: Push,
+    pub(crate) outgoing: Outgoing,
     /// For the audit.
     pub(crate) notes: Arc<Notes>,
     /// None: users are not limited.
@@ -54,6 +58,7 @@ impl App {
             accounts,
             registry,
         } = config;
+        let push = Push::new(&registry);
         let metrics = Metrics::new(registry);
         Arc::new(Self {
             replica,
@@ -68,6 +73,8 @@ impl App {
             kept: KeptMessages::new(&metrics),
             inbox: Inbox::default(),
             presence: Presence::new(),
+            push,
+            outgoing: Outgoing::new(&accounts.outgoing_allowed),
             notes: Arc::default(),
             user_rate: user_rate(&limits).map(RateLimiter::new),
             metrics,

@@ -20,6 +20,7 @@ use crate::app::App;
 use crate::checks;
 use crate::inbox::written::Written;
 use crate::problem::Problem;
+use crate::push::feeds;
 use crate::replica::{Level, ReadOptions};
 use crate::sse;
 
@@ -43,7 +44,7 @@ pub(crate) const WATCHED_MAX: usize = 500;
 pub(crate) const TYPING_MEMBERS_MAX: u64 = 1000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-enum Whisper {
+pub(crate) enum Whisper {
     Typing {
         room: u64,
         name: String,
@@ -51,10 +52,19 @@ enum Whisper {
         typing: bool,
     },
     Here(Vec<Here>),
+    /// Of the node that is about to notify these users.
+    WhoFollows(feeds::Question),
+    Follow(feeds::Answer),
+}
+
+impl Whisper {
+    pub(crate) fn bytes(&self) -> Bytes {
+        Bytes::from(serde_json::to_vec(self).expect("it has only texts and numbers"))
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct Here {
+pub(crate) struct Here {
     user: u64,
     chosen: Option<Chosen>,
 }
@@ -277,7 +287,7 @@ impl Known {
 
 impl App {
     fn whisper(&self, whisper: &Whisper) {
-        let bytes = Bytes::from(serde_json::to_vec(whisper).expect("it has only texts and numbers"));
+        let bytes = whisper.bytes();
         // Without the task nobody listens.
         let _ = self.presence.own.send(bytes.clone());
         self.replica.whisper(bytes);
@@ -339,6 +349,11 @@ impl App {
                 self.tell_in_passing(vec![(To::Members(RoomId(room)), "typing", data.into())])
                     .await;
             }
+            Whisper::WhoFollows(question) => {
+                let answer = self.push.feeds.answer(self.replica.status().node, &question);
+                self.replica.whisper(Whisper::Follow(answer).bytes());
+            }
+            Whisper::Follow(answer) => self.push.feeds.hear(answer),
             Whisper::Here(people) => {
                 let now = Instant::now();
                 let changes = {
@@ -425,6 +440,7 @@ pub(crate) async fn run(app: Weak<App>) {
             Some(Err(RecvError::Lagged(_))) => {}
             Some(Err(RecvError::Closed)) => return,
             None => {
+                app.push.feeds.sweep(Instant::now());
                 let changes = app.presence.lock().sweep(Instant::now());
                 app.tell_changes(changes).await;
                 if said.elapsed() >= SAY_EVERY {

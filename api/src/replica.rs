@@ -42,6 +42,11 @@ pub trait Replica: Send + Sync + 'static {
         false
     }
 
+    /// Whether any user has a device to be notified at. By default nobody has, and no notifications are sent.
+    fn has_devices(&self) -> bool {
+        false
+    }
+
     /// Where clients reach the nodes of the cluster, as this node knows them. By default none.
     fn client_urls(&self) -> Vec<String> {
         Vec::new()

@@ -132,6 +132,15 @@ fn keep_alive() -> TcpKeepalive {
         .with_retries(3)
 }
 
+/// Keep-alive rests while a bookmark is unacknowledged. The feed of a phone that has lost its network would stay open for a
+/// quarter of an hour, and keep all notifications from its user.
+fn notice_lost_reader(_socket: &TcpStream) {
+    #[cfg(target_os = "linux")]
+    if let Err(error) = SockRef::from(_socket).set_tcp_user_timeout(Some(Duration::from_secs(45))) {
+        tracing::debug!(%error, "failed to set TCP_USER_TIMEOUT");
+    }
+}
+
 struct Server {
     app: Arc<App>,
     router: Router,
@@ -186,7 +195,7 @@ impl Server {
             self.cut.cancel();
             self.connections.wait().await;
         }
-        audit::finish(&self.app).await;
+        tokio::join!(audit::finish(&self.app), self.app.push.finish());
     }
 }
 
@@ -200,7 +209,8 @@ async fn run(
     _place: OwnedSemaphorePermit,
 ) {
     let _counted = Gauged::new(&app.metrics.connections);
-    let socket = WatchedWrites::new(socket, app.limits.write_stall_timeout);
+    let mut socket = WatchedWrites::new(socket, app.limits.write_stall_timeout);
+    let errand = socket.errand();
     let line = match tls {
         None => Either::Left(socket),
         Some(tls) => {
@@ -229,6 +239,9 @@ async fn run(
         let (activity, upgrade) = (Arc::clone(&activity), upgrade.clone());
         service_fn(move |request: http::Request<hyper::body::Incoming>| {
             let at_work = activity.request();
+            if request.uri().path() == "/v1/stream" {
+                errand.get_or_init(|| notice_lost_reader);
+            }
             // A router is always ready.
             let mut request = request.map(Body::new);
             request.extensions_mut().insert(Peer(peer));

@@ -3,6 +3,7 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -15,6 +16,9 @@ use crate::config::WRITTEN_BYTES_MIN;
 /// that takes several.
 const ONE_PIECE_BYTES_MAX: usize = 2048;
 
+/// What a request wants done to its socket, which only the connection holds. It is done once, at the next flush.
+pub(crate) type Errand<S> = Arc<OnceLock<fn(&S)>>;
+
 /// A socket that fails a write which makes too little progress for too long.
 pub(crate) struct WatchedWrites<S> {
     socket: S,
@@ -23,6 +27,7 @@ pub(crate) struct WatchedWrites<S> {
     stall: Option<Pin<Box<Sleep>>>,
     /// What the peer has taken in that time.
     taken_bytes: usize,
+    errand: Option<Errand<S>>,
 }
 
 impl<S> WatchedWrites<S> {
@@ -32,7 +37,12 @@ impl<S> WatchedWrites<S> {
             write_stall_timeout,
             stall: None,
             taken_bytes: 0,
+            errand: None,
         }
+    }
+
+    pub(crate) fn errand(&mut self) -> Errand<S> {
+        Arc::clone(self.errand.get_or_insert_default())
     }
 
     pub(crate) fn get_ref(&self) -> &S {
@@ -113,6 +123,10 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if let Some(errand) = self.errand.as_ref().and_then(|errand| errand.get()) {
+            errand(&self.socket);
+            self.errand = None;
+        }
         let polled = Pin::new(&mut self.socket).poll_flush(cx);
         if polled.is_ready() {
             // hyper flushes when it has written all that it had.

@@ -6,6 +6,7 @@ ARG TARGETARCH
 ADD dist/quorate-*-linux-${TARGETARCH}.tar.xz /package/
 
 FROM debian:12-slim
+RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 10001 --user-group --home-dir /data quorate && install -d -o quorate -g quorate -m 700 /data
 COPY --from=package /package/*/bin/quorate /usr/local/bin/quorate
 USER 10001:10001

@@ -19,7 +19,7 @@ use quorate_api::replica::{
 };
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{
-    Command, Envelope, Home, Outcome, Position, Question, RunId, SpaceId, Topic, audit, version,
+    Command, Envelope, Home, Outcome, Position, Question, RunId, SpaceId, Topic, audit, push, version,
 };
 use quorate_storage::aside_if;
 use quorate_storage::log::LogId;
@@ -464,6 +464,11 @@ impl<S: StateStore> Replica for NodeCore<S> {
         // A state that cannot be read ends the node at its next request.
         let is_kept = self.state.read(|view| audit::is_kept(view, SpaceId::MAIN));
         is_kept.unwrap_or_default()
+    }
+
+    fn has_devices(&self) -> bool {
+        let any = self.state.read(|view| push::has_devices(view, SpaceId::MAIN));
+        any.unwrap_or_default()
     }
 
     fn client_urls(&self) -> Vec<String> {

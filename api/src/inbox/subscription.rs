@@ -29,6 +29,16 @@ pub(crate) struct Subscription {
     /// When he last heard something, there was nothing more.
     is_emptied: bool,
     watch: Option<Watch>,
+    /// It counts as an open feed, which keeps notifications away.
+    is_open: bool,
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        if self.is_open {
+            self.app.push.feeds.close(self.user, self.position.revision);
+        }
+    }
 }
 
 /// What is taken from the ear at once.
@@ -76,10 +86,13 @@ impl Subscription {
             listens,
             is_emptied: false,
             watch,
+            is_open: false,
         };
         let missed = this.catch_up(at_least).await?;
         if listens {
             this.app.say_here(user, None);
+            this.app.push.feeds.open(user);
+            this.is_open = true;
         }
         Ok((this, missed))
     }

@@ -14,6 +14,7 @@ mod messages;
 mod metrics;
 mod moderation;
 mod nodes;
+mod notifications;
 mod page;
 mod passwords;
 mod people;
@@ -61,6 +62,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     // Where nothing runs, nobody is there.
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(crate::presence::run(Arc::downgrade(&app)));
+        runtime.spawn(crate::push::sender::run(Arc::downgrade(&app)));
         runtime.spawn(crate::audit::run(Arc::downgrade(&app)));
     }
     let mut table = Table::new(app);
@@ -85,6 +87,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     table = presence::routes(table);
     table = receipts::routes(table);
     table = inbox::routes(table);
+    table = notifications::routes(table);
     table = stream::routes(table);
     table = socket::routes(table);
     table = locks::routes(table);

@@ -22,6 +22,7 @@ mod locks;
 mod memory;
 mod messages;
 mod names;
+mod notifications;
 mod openapi;
 mod outages;
 mod page;

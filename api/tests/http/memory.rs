@@ -1,7 +1,7 @@
 //! A node of one in memory: the real rules over the memory view, without a log.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -17,7 +17,7 @@ use quorate_state_machine::query::standing;
 use quorate_state_machine::{
     Answered, Ask, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Home, Lock, Memory,
     MemoryView, Outcome, Overlay, Position, Query, Question, RaiseVersion, Revision, RunId, SpaceId, Tick, Topic,
-    VERSION_MAX, apply, audit, journal, query,
+    VERSION_MAX, apply, audit, journal, push, query,
 };
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
@@ -44,6 +44,8 @@ pub(crate) struct MemoryReplica {
     /// How many answers wait.
     pub(crate) answers_waiting: AtomicUsize,
     whispers: broadcast::Sender<Bytes>,
+    /// Notifications are sent. Off at first: the sender would take the faults that are meant for requests.
+    pub(crate) notifies: AtomicBool,
     /// The options of every write and read, as the replica got them.
     pub(crate) writes: Mutex<Vec<(Envelope, WriteOptions)>>,
     pub(crate) reads: Mutex<Vec<ReadOptions>>,
@@ -114,6 +116,7 @@ impl MemoryReplica {
             answers_held: watch::channel(false).0,
             answers_waiting: AtomicUsize::new(0),
             whispers: broadcast::channel(1).0,
+            notifies: AtomicBool::new(false),
             writes: Mutex::default(),
             reads: Mutex::default(),
             admin: Mutex::default(),
@@ -306,6 +309,10 @@ impl Replica for MemoryReplica {
 
     fn is_audited(&self) -> bool {
         audit::is_kept(&self.state(), SpaceId::MAIN).unwrap()
+    }
+
+    fn has_devices(&self) -> bool {
+        self.notifies.load(Ordering::Relaxed) && push::has_devices(&self.state(), SpaceId::MAIN).unwrap()
     }
 
     fn watch(&self, topic: Topic) -> watch::Receiver<u64> {

@@ -38,6 +38,7 @@ mod lost_quorum;
 mod membership;
 mod moved_nodes;
 mod names;
+mod notifications;
 mod pages;
 mod paused_leader;
 mod refused_changes;

@@ -20,6 +20,7 @@ mod login;
 mod man;
 mod moderation;
 mod node;
+mod notify;
 mod output;
 mod password;
 mod pins;
@@ -152,6 +153,9 @@ enum Command {
     /// List and end your sessions on other devices
     #[command(subcommand)]
     Session(sessions::Session),
+    /// Choose where you are notified of messages, of which, and when not
+    #[command(subcommand)]
+    Notify(notify::Notify),
     /// Create, show, list, update and delete rooms, and their members
     #[command(subcommand)]
     Room(room::Room),
@@ -270,6 +274,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             block_on(login.run(global.client(USUAL_DEADLINE)?, output))
         }
         Command::Session(session) => block_on(session.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Notify(notify) => block_on(notify.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Logout => {
             if global.token.is_none() {
                 return Err(Failure::Usage(

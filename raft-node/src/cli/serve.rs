@@ -151,6 +151,13 @@ struct Settings {
     /// only with `--auth on`
     #[arg(long, env = "QUORATE_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',')]
     cors_origin: Option<Vec<String>>,
+    /// A network, such as 10.1.0.0/16, that notifications may go to although it is not public; every user can then have
+    /// requests sent there; may be given again
+    #[arg(long, env = "QUORATE_OUTGOING_ALLOW", value_name = "CIDR", value_delimiter = ',')]
+    outgoing_allow: Option<Vec<String>>,
+    /// How the push services of browsers reach you, such as `mailto:ops@example.org`; some refuse to work without it
+    #[arg(long, env = "QUORATE_PUSH_CONTACT", value_name = "URL")]
+    push_contact: Option<String>,
     /// Encrypts the connections of clients: a file with this node's certificate, and those of its authority (PEM).
     /// `quorate cert` makes one. It is read again when it changes
     #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
@@ -275,6 +282,8 @@ impl Settings {
             session_ttl: self.session_ttl.or(other.session_ttl),
             trusted_proxy: self.trusted_proxy.or(other.trusted_proxy),
             cors_origin: self.cors_origin.or(other.cors_origin),
+            outgoing_allow: self.outgoing_allow.or(other.outgoing_allow),
+            push_contact: self.push_contact.or(other.push_contact),
             tls_cert: self.tls_cert.or(other.tls_cert),
             tls_key: self.tls_key.or(other.tls_key),
             peer_tls_cert: self.peer_tls_cert.or(other.peer_tls_cert),
@@ -346,8 +355,7 @@ impl Settings {
                 "issuer: it needs `--auth on`; without it nobody has to sign in".to_owned(),
             ));
         }
-        let trusted_proxies = self.trusted_proxy.iter().flatten().map(|text| parse_network(text));
-        let trusted_proxies = trusted_proxies.collect::<Result<_, _>>()?;
+        let trusted_proxies = parse_networks("trusted-proxy", self.trusted_proxy)?;
         let audit = self.audit.map(parse_audit).transpose()?;
         let round_trip_ms = self.round_trip_ms.unwrap_or(0);
         if round_trip_ms > ROUND_TRIP_MS_MAX {
@@ -389,6 +397,8 @@ impl Settings {
                 issuers,
                 cors_origins,
                 trusted_proxies,
+                outgoing_allowed: parse_networks("outgoing-allow", self.outgoing_allow)?,
+                push_contact: self.push_contact.map(parse_contact).transpose()?,
             },
             tls,
             audit,
@@ -437,12 +447,31 @@ fn parse_audit(path: PathBuf) -> Result<Target, InvalidConfig> {
     }
 }
 
+/// As RFC 8292, section 2.1, has it.
+fn parse_contact(text: String) -> Result<String, InvalidConfig> {
+    let mail = text.strip_prefix("mailto:").filter(|address| address.contains('@'));
+    match mail.or(text.strip_prefix("https://")) {
+        Some(rest) if (1..=255).contains(&rest.len()) && rest.bytes().all(|byte| byte.is_ascii_graphic()) => Ok(text),
+        _ => Err(InvalidConfig(format!(
+            "push-contact: {text:?} is not a contact such as mailto:ops@example.org or https://example.org"
+        ))),
+    }
+}
+
+fn parse_networks(setting: &str, texts: Option<Vec<String>>) -> Result<Vec<IpNet>, InvalidConfig> {
+    texts
+        .iter()
+        .flatten()
+        .map(|text| parse_network(setting, text))
+        .collect()
+}
+
 /// An address alone is the network that has only it.
-fn parse_network(text: &str) -> Result<IpNet, InvalidConfig> {
+fn parse_network(setting: &str, text: &str) -> Result<IpNet, InvalidConfig> {
     let network = text.parse().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
     network.map_err(|_| {
         InvalidConfig(format!(
-            "trusted-proxy: {text:?} is not a network such as 10.0.0.0/8 or fd00::/8, nor an address"
+            "{setting}: {text:?} is not a network such as 10.0.0.0/8 or fd00::/8, nor an address"
         ))
     })
 }
@@ -620,7 +649,7 @@ mod tests {
              root_token_file = \"t\"\nsession_ttl = \"1d\"\nlog_filter = \"debug\"\nworker_threads = 6\n\
              block_cache_bytes = 7\njoin = \"j\"\nlog_bytes_max = 8\nlog_age_max_s = 9\ndisk_free_min = 10\n\
              verify_interval_s = 11\njournal_age_max_s = 12\njournal_changes_max = 13\ntrusted_proxy = [\"p\"]\n\
-             cors_origin = [\"o\"]\n\
+             cors_origin = [\"o\"]\noutgoing_allow = [\"n\"]\npush_contact = \"c\"\n\
              round_trip_ms = 14\nsign_up = \"open\"\ntls_cert = \"c\"\ntls_key = \"k\"\npeer_tls_cert = \"pc\"\n\
              peer_tls_key = \"pk\"\npeer_tls_ca = \"pa\"\ntls_optional = true\naudit = \"a\"\n"
         );

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use quorate_client::wire::{Blocked, Identity, OpenSession, Room, SessionInfo, Summary, User, UserRole};
+use quorate_client::wire::{
+    Blocked, Identity, NotificationSettings, OpenSession, PushDevice, Room, SessionInfo, Summary, User, UserRole,
+};
 use quorate_client::{Client, Level, PageFrom};
 use serde::Serialize;
 use serde_json::Value;
@@ -28,6 +30,8 @@ struct Person {
     /// What his programs keep for him.
     data: BTreeMap<String, Value>,
     blocked: Vec<Blocked>,
+    devices: Vec<PushDevice>,
+    notifications: NotificationSettings,
     sessions: Vec<SessionInfo>,
     /// By which other systems he can be signed in.
     identities: Vec<Identity>,
@@ -109,6 +113,8 @@ async fn person(himself: &Client, user: User) -> Result<Person, Failure> {
         rooms,
         data,
         blocked: himself.blocked().await?.blocked,
+        devices: himself.devices().await?.devices,
+        notifications: himself.notification_settings().await?,
         sessions: sessions
             .filter(|session| session.device.as_deref() != Some(SESSION))
             .collect(),

@@ -26,6 +26,7 @@ use crate::messages::SendMessages;
 use crate::new_password::{AllowPassword, SetPassword};
 use crate::pins::PinMessage;
 use crate::purges::{AdvanceRedactions, RedactAllOf};
+use crate::push::{ClaimDue, ForgetDevice, KeepPushKey, PutDevice, PutNotifications};
 use crate::reactions::React;
 use crate::receipts::PutReceipts;
 use crate::refusal::Refusal;
@@ -328,4 +329,9 @@ commands! {
     NoteAudit -> Changed, keyed;
     AddFile -> File, keyed;
     SweepFiles -> Swept, once;
+    PutDevice -> Changed, keyed;
+    ForgetDevice -> Deleted, once;
+    PutNotifications -> Changed, keyed;
+    KeepPushKey -> Changed, once;
+    ClaimDue -> Changed, once;
 }

@@ -20,6 +20,7 @@ use crate::new_password::PasswordTokenRow;
 use crate::own::OwnRow;
 use crate::pins::PinRow;
 use crate::purges::{PurgeRow, PurgingRow};
+use crate::push::{DevicesRow, EagerRow, ImportedAnswerRow, NotifierRow, PushKeyRow, WishesRow};
 use crate::reactions::{ReactedRow, ReactionsRow};
 use crate::rejection::Fatal;
 use crate::reports::{ReportRow, ReportedRow};
@@ -180,6 +181,19 @@ keys! {
     DataKeys { user: UserId } = 0x14, DataKeysRow = 45, WithUser;
     /// What lies under one of them.
     Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, WithUser;
+
+    /// How far notifications have been claimed.
+    Notifier {} = 0x80, NotifierRow = 160, ByItself;
+    /// The key that signs web push.
+    PushKey {} = 0x81, PushKeyRow = 161, ByItself;
+    /// Where the user is notified.
+    Devices { user: UserId } = 0x82, DevicesRow = 162, ByItself;
+    /// What the user wants to be notified of.
+    Wishes { user: UserId } = 0x83, WishesRow = 163, WithUser;
+    /// A user who is notified of all messages.
+    Eager { user: UserId } = 0x84, EagerRow = 164, ByItself;
+    /// An answer in a thread that notifies nobody.
+    ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedAnswerRow = 165, WithMessage;
 
     /// What of a room rarely changes: name, kind, title, attributes.
     Room { room: RoomId } = 0x20, RoomRow = 19, ByItself;

@@ -43,6 +43,7 @@ pub mod own;
 pub mod pins;
 pub mod planted;
 pub mod purges;
+pub mod push;
 pub mod query;
 pub mod reactions;
 mod read;

@@ -23,11 +23,11 @@ use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::rows::{ClientIdRow, Decided, MessageHead, MessageRevisionRow, MessageRow, RoomNameRow, RoomTailRow};
 use crate::version::{RECEIPTS, VERSION_FIRST};
 use crate::view::View;
-use crate::{blocks, fields, mentions, names, receipts, threads};
+use crate::{blocks, fields, mentions, names, push, receipts, threads};
 
 const KIND_DEFAULT: &str = "text";
 /// Somebody came, the title is another one: nobody has to read it.
-const KIND_UNCOUNTED: &str = "system";
+pub(crate) const KIND_UNCOUNTED: &str = "system";
 
 /// One message, or a batch that is applied whole or not at all. A batch is one change: one rev.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -344,6 +344,7 @@ fn one<V: View>(
     } else if message.thread.0.is_some() {
         // By the message alone nobody can tell that it does not call him now.
         recounted.extend(&called.users);
+        push::note_imported_answer(context, room, seq)?;
     }
     let name = present_name.as_ref().unwrap_or(&sender.name);
     if let Some(thread) = message.thread.0 {

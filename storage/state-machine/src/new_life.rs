@@ -5,6 +5,7 @@
 //! - Revisions and the ids of users and rooms go on from the time in microseconds. No store makes a million changes a second,
 //!   so two lives that begin with the same backup never give the same number to different things.
 //! - Sessions and tokens for new passwords end: they may have been ended, or used, after the backup.
+//! - Devices go, as their sessions do. So nothing is sent again, and a copy for a trial notifies nobody.
 //! - Locks end, and whoever waited for one was refused.
 //! - Idempotency keys stay: a write from before the backup is not done twice.
 
@@ -80,6 +81,9 @@ impl NewLife {
             Group::all::<at::Session>(),
             Group::all::<at::UserSession>(),
             Group::all::<at::PasswordToken>(),
+            Group::all::<at::Devices>(),
+            Group::all::<at::Eager>(),
+            Group::all::<at::Notifier>(),
             Group::all::<at::Lock>(),
             Group::all::<at::LockName>(),
             Group::all::<at::HomeWaiter>(),

@@ -298,6 +298,14 @@ pub enum Refusal {
         client_id: String,
         seq: Seq,
     },
+    NoDevice {
+        device: String,
+    },
+    TooManyDevices {
+        devices_max: u64,
+    },
+    /// The mark of notifications is not where the claim begins.
+    NotClaimed,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -342,6 +350,7 @@ pub enum RootsOnly {
     SeeReports,
     SayIdentity,
     KeepAudit,
+    Notify,
 }
 
 impl Refusal {
@@ -361,6 +370,7 @@ impl Refusal {
             | Refusal::AskedWithoutSession
             | Refusal::NoSuchSession { .. }
             | Refusal::NoData { .. }
+            | Refusal::NoDevice { .. }
             | Refusal::NoLock { .. }
             | Refusal::NoThread { .. }
             | Refusal::NotBanned { .. }
@@ -397,6 +407,8 @@ impl Refusal {
             | Refusal::CannotBlock { .. }
             | Refusal::TooManyRedactions { .. }
             | Refusal::TooManyBlocked { .. }
+            | Refusal::TooManyDevices { .. }
+            | Refusal::NotClaimed
             | Refusal::IdentityTaken
             | Refusal::OtherIdentity
             | Refusal::TooManyIdentities { .. }
@@ -504,6 +516,11 @@ impl Refusal {
             }
             Refusal::Blocked { user } => format!("\"{user}\" has blocked you"),
             Refusal::CannotBlock { user } => format!("\"{user}\" cannot be blocked by this caller"),
+            Refusal::NoDevice { device } => format!("there is no device \"{device}\""),
+            Refusal::TooManyDevices { devices_max } => {
+                format!("a user has at most {devices_max} devices: remove one first")
+            }
+            Refusal::NotClaimed => "these notifications are not the next ones to claim".to_owned(),
             Refusal::BanIsOver => "until: that time is over".to_owned(),
             Refusal::TooManyBlocked { users_max } => format!("a user blocks at most {users_max} others"),
             Refusal::TooManyRedactions { redactions_max } => {

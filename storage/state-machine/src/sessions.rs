@@ -24,7 +24,7 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{Row, SessionRow, TimersRow, UserSessionRow};
 use crate::version::{LOCKS_SESSIONS_EDITS, SESSIONS_NAMED};
 use crate::view::View;
-use crate::{fields, names};
+use crate::{fields, names, push};
 
 /// Signs a user in. For root: the node has verified the password.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -329,6 +329,7 @@ fn end<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision, tok
     timers::unset(context, session.expires_ms, Expiring::Session(user, began));
     context.delete(at::UserSession { user, began });
     context.delete(at::Session { token });
+    push::forget_of_session(context, user, began)?;
     own::note(context, user, Own::SessionEnded { session: began })?;
     context.touch(Touched::Session { user });
     let timers = context.timers()?;

@@ -53,7 +53,7 @@ pub struct LastAnswerRow {
 /// How far a member has read a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ThreadReadRow {
-    seq: Seq,
+    pub(crate) seq: Seq,
     /// That of the answer.
     number: u64,
 }

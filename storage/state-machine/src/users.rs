@@ -25,7 +25,7 @@ use crate::rows::{AdminRow, Decided, FormerNameRow, RoomNameRow, Row, UserNameRo
 use crate::sessions::{self, Spared};
 use crate::version::{ALL_ROOMS_NAMED, ROLES_NAMES, VERSION_FIRST};
 use crate::view::View;
-use crate::{attributes, fields, files, identities, invitations, keys, members, names, new_password};
+use crate::{attributes, fields, files, identities, invitations, keys, members, names, new_password, push};
 
 /// A refusal is kept for a day under its idempotency key, so it names a bounded number of rooms.
 const ROOMS_NAMED_MAX: usize = 20;
@@ -631,6 +631,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
             name: at::FormerName::decode(&key)?.name,
         });
     }
+    push::forget_of(context, id)?;
     sessions::end_all(context, id, Spared::None)?;
     files::change_avatar(context, row.avatar.0.as_deref(), None)?;
     invitations::forget_of(context, id)?;

@@ -10,7 +10,7 @@
 //! | 1 | everything that is not listed below |
 //! | 2 | a member of the Raft cluster may take the place of another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
-//! | 4 | the journal; idempotency records keep why something was refused, not the words; a message's thread, a muted membership; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; data that users keep for themselves; admins, who sign others in and let them set new passwords; other names, avatars; what feeds tell of one user alone; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; `https://` in client URLs |
+//! | 4 | the journal; idempotency records keep why something was refused, not the words; a message's thread, a muted membership; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; data that users keep for themselves; admins, who sign others in and let them set new passwords; other names, avatars; what feeds tell of one user alone; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; `https://` in client URLs |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and ask for the version:
 //! - a command: in its [`Traits`];
@@ -61,6 +61,9 @@ pub const FILES: u32 = 4;
 
 /// From this version on users keep data for themselves.
 pub(crate) const USER_DATA: u32 = 4;
+
+/// From this version on users have devices, and are notified there.
+pub(crate) const NOTIFICATIONS: u32 = 4;
 
 /// From this version on users have roles, avatars and former names.
 pub(crate) const ROLES_NAMES: u32 = 4;

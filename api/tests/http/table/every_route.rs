@@ -116,7 +116,7 @@ fn path(route: &Route) -> Vec<Case> {
     let mut cases = Vec::new();
     for (n, segment) in route.pattern.split('/').enumerate() {
         let values: &[&str] = match segment {
-            "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{backup}" => &names,
+            "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{device}" | "{backup}" => &names,
             "{seq}" | "{id}" | "{session}" | "{report}" | "{piece}" => &["one", "-1", "1.5", "%31"],
             "{file}" => &["abc", "%zz", "0123456789ABCDEF0123456789ABCDEF"],
             fixed => {

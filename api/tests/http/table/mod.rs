@@ -122,6 +122,9 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("POST", "/v1/users/{user}/sessions" | "/v1/users/{user}/password-reset", "conflict") => {
             Some("only below cluster version 4")
         }
+        ("PUT", "/v1/me/devices/{device}/push", "not_found") => Some("a device that is not there is made"),
+        (_, "/v1/push/key" | "/v1/me/notifications", "conflict")
+        | ("DELETE", "/v1/me/devices/{device}/push", "conflict") => Some("only below cluster version 4"),
         ("POST", "/v1/sessions", "already_exists") => Some("only if a hundred names like it are taken"),
         ("DELETE", "/v1/users/{user}/identities", "conflict") => Some("only below cluster version 4"),
         ("PUT", "/v1/users/{user}/password", "conflict") => Some("the same"),

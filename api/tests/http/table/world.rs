@@ -122,6 +122,21 @@ impl World {
             done(&node, "full", "PUT", &format!("/v1/me/data/{key}"), value.clone()).await;
         }
 
+        // These nodes send no notifications.
+        let hook = json!({"url": "https://hook.invalid/a"});
+        done(&node, "ann", "PUT", "/v1/me/devices/phone/push", hook.clone()).await;
+        for device in 0..20 {
+            done(
+                &node,
+                "full",
+                "PUT",
+                &format!("/v1/me/devices/{device}/push"),
+                hook.clone(),
+            )
+            .await;
+        }
+        done(&node, "ann", "GET", "/v1/push/key", Value::Null).await;
+
         for user in ["ann", "chief"] {
             let identity = json!({"issuer": identities::ISSUER, "subject": user});
             done(&node, "", "POST", &format!("/v1/users/{user}/identities"), identity).await;

@@ -216,6 +216,8 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
         Command::PutData(_)
         | Command::PutReceipts(_)
         | Command::ReadThread(_)
+        | Command::PutDevice(_)
+        | Command::PutNotifications(_)
         | Command::BlockUser(_)
         | Command::MuteRoom(_) => return None,
         Command::AcquireLock(_) | Command::RenewLock(_) | Command::ReleaseLock(_) | Command::AbandonLock(_) => {
@@ -223,6 +225,9 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
         }
         Command::RaiseVersion(_)
         | Command::DropWaiters(_)
+        | Command::ForgetDevice(_)
+        | Command::KeepPushKey(_)
+        | Command::ClaimDue(_)
         | Command::Tick(_)
         | Command::TrimJournal(_)
         | Command::KeepPlace(_)

@@ -121,6 +121,7 @@ fn roots_only(what: RootsOnly) -> &'static str {
         RootsOnly::ReadCredentials => "only the node verifies passwords",
         RootsOnly::TrimJournal => "only root trims the journal",
         RootsOnly::KeepPlace => "only root keeps places in the journal",
+        RootsOnly::Notify => "only the nodes send notifications",
         RootsOnly::ListAllRooms => "only admins and root list the rooms of all",
         RootsOnly::OpenSession => "only admins and root sign others in",
         RootsOnly::AllowPassword => "only admins and root let others set a new password",

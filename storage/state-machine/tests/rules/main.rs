@@ -12,6 +12,7 @@ mod locks;
 mod new_life;
 mod overlay;
 mod properties;
+mod push;
 mod random;
 mod recorded;
 mod scripts;

@@ -94,7 +94,7 @@ fn furnished() -> World {
     world
 }
 
-fn begin_anew(world: &World, begins_us: u64) -> World {
+pub(crate) fn begin_anew(world: &World, begins_us: u64) -> World {
     let mut memory = world.memory.clone();
     let mut life = NewLife::at(begins_us);
     while let Some(changes) = life.next(&memory.snapshot()).unwrap() {

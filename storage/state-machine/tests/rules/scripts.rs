@@ -30,8 +30,8 @@ use quorate_state_machine::{
 
 use crate::files;
 use crate::line::{Line, Part};
-use crate::show;
-use crate::world::World;
+use crate::world::{World, root};
+use crate::{push, show};
 
 #[test]
 fn scripts() {
@@ -191,6 +191,13 @@ impl Runner {
             let task = next_task(&self.world.memory, SpaceId::MAIN, 2).unwrap();
             return vec![format!("{task:?}")];
         }
+        if line.verb == "notify" {
+            let (lines, claim) = push::round(&self.world);
+            if let Some(claim) = claim {
+                self.command(&root(claim), false);
+            }
+            return lines;
+        }
         if line.verb == "place" {
             let place = journal::place(&self.world.memory, SpaceId::MAIN, &word(&mut part)).unwrap();
             return vec![place.map_or("none".to_owned(), |place| place.to_string())];
@@ -211,6 +218,7 @@ impl Runner {
         let (idempotency, conditions) = (idempotency(text, &mut part), self.conditions(&mut part));
         let command = match line.verb.as_str() {
             "renew" | "release" => self.token_command(&line.verb, &mut part),
+            verb if verb.starts_with("push-") => push::command(verb, &mut part),
             "note" => note(&mut part, &origin).into(),
             verb => command(verb, &mut part, &mut line.parts),
         };
@@ -265,6 +273,8 @@ impl Runner {
                 envelope.command,
                 Command::RaiseVersion(RaiseVersion { .. })
                     | Command::Tick(Tick)
+                    | Command::ClaimDue(_)
+                    | Command::KeepPushKey(_)
                     | Command::TrimJournal(TrimJournal { .. })
                     | Command::KeepPlace(KeepPlace { .. })
                     | Command::KeepAudit(KeepAudit { .. })
@@ -410,7 +420,7 @@ fn done(text: &str, parts: &[Part]) {
     );
 }
 
-fn word(part: &mut Part) -> String {
+pub(crate) fn word(part: &mut Part) -> String {
     part.words.remove(0)
 }
 
@@ -1053,6 +1063,6 @@ fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<V
             let answered = world.query(caller, ListLocks { after, limit });
             show::answer(&answered, |locks| show::list(locks, show::lock))
         }
-        _ => return None,
+        _ => return push::query(world, caller, verb),
     })
 }

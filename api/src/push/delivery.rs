@@ -1,0 +1,188 @@
+//! One notification on its way to one device. It is sent again only if it was certainly not accepted.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::{HeaderMap, HeaderValue, header};
+use jiff::Timestamp;
+use quorate_client::wire;
+use quorate_state_machine::push::{ForgetDevice, GetNotices, Notice, Reason, Target};
+use reqwest::Url;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::lanes::Ticket;
+use super::{Trouble, ask, feeds, propose, quiet, web_push};
+use crate::app::App;
+use crate::metrics::Gauged;
+use crate::outgoing::NoAnswer;
+use crate::replica::Level;
+
+/// No attempt begins later than this after the claim.
+const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
+/// Before the second attempt. It doubles with each further one.
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+/// A notice that is older is read again: the message may be read or redacted by now, or the device signed out.
+const FRESH_FOR: Duration = Duration::from_millis(500);
+/// After so long behind others of its device, and before a repetition, the nodes are asked about feeds again.
+const LATE_AFTER: Duration = Duration::from_secs(10);
+
+/// Begins a delivery to each device. The notice must have been claimed.
+pub(super) fn begin(app: &Arc<App>, mut notice: Notice, read_at: Instant) -> Vec<JoinHandle<()>> {
+    let mut begun = Vec::new();
+    for target in std::mem::take(&mut notice.targets) {
+        let origin = origin_of(&target);
+        let Some(ticket) = app.push.lanes.enter(notice.due.mark.user, &origin, &target.url) else {
+            app.push.count("dropped");
+            continue;
+        };
+        let delivery = Delivery {
+            app: Arc::clone(app),
+            notice: notice.clone(),
+            target,
+            origin,
+            read_at,
+        };
+        begun.push(app.push.tasks.spawn(delivery.run(ticket)));
+    }
+    begun
+}
+
+pub(super) fn origin_of(target: &Target) -> String {
+    Url::parse(&target.url).map_or(String::new(), |url| url.origin().ascii_serialization())
+}
+
+struct Delivery {
+    app: Arc<App>,
+    notice: Notice,
+    target: Target,
+    origin: String,
+    read_at: Instant,
+}
+
+enum Attempt {
+    /// With the outcome, as the metric names it.
+    Over(&'static str),
+    /// Not accepted. The server may have asked for a pause.
+    Again(Option<Duration>),
+}
+
+impl Delivery {
+    async fn run(mut self, mut ticket: Ticket) {
+        let _pending = Gauged::new(&self.app.push.pending);
+        let (end, mut pause) = (self.read_at + GIVE_UP_AFTER, FIRST_PAUSE);
+        let outcome = loop {
+            let turn = async {
+                ticket.turn().await;
+                let is_late = pause > FIRST_PAUSE || self.read_at.elapsed() >= LATE_AFTER;
+                match is_late && self.is_told().await {
+                    true => None,
+                    false => Some(ticket.places().await),
+                }
+            };
+            let turn = timeout_at(end, turn).await;
+            let attempt = match turn {
+                Ok(None) => break "silent",
+                // Boxed, so that the many that wait are small.
+                Ok(Some(_places)) if Instant::now() < end => Box::pin(self.attempt()).await,
+                _ => break "expired",
+            };
+            match attempt {
+                Ok(Attempt::Over(outcome)) => break outcome,
+                Ok(Attempt::Again(asked)) => pause = pause.max(asked.unwrap_or_default()),
+                Err(error) => tracing::debug!(%error, "a notification has to wait"),
+            }
+            if pause >= end.saturating_duration_since(Instant::now()) {
+                break "expired";
+            }
+            sleep(pause).await;
+            pause *= 2;
+        };
+        self.app.push.count(outcome);
+    }
+
+    async fn attempt(&mut self) -> Result<Attempt, Trouble> {
+        if !self.is_still_due().await? {
+            return Ok(Attempt::Over("silent"));
+        }
+        let (app, origin, user) = (&self.app, &self.origin, self.notice.due.mark.user);
+        let json = payload(&self.notice);
+        let (headers, body) = match &self.target.keys {
+            Some(keys) => web_push::vapid(app).await?.request(origin, keys, json)?,
+            None => {
+                let media_type = (header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
+                (HeaderMap::from_iter([media_type]), json)
+            }
+        };
+        let answer = match app.outgoing.post(&self.target.url, headers, body).await {
+            Ok(answer) => answer,
+            Err(error) => {
+                tracing::debug!(%user, origin, %error, "failed to send a notification");
+                return Ok(match error {
+                    NoAnswer::Forbidden => Attempt::Over("forbidden"),
+                    NoAnswer::NotSent(_) => Attempt::Again(None),
+                    NoAnswer::Unknown(_) => Attempt::Over("unknown"),
+                });
+            }
+        };
+        let status = answer.status.as_u16();
+        tracing::debug!(%user, origin, status, "a notification was answered");
+        Ok(match status {
+            200..=299 => {
+                app.push.lanes.note_accepted(origin, Instant::now().into_std());
+                Attempt::Over("sent")
+            }
+            404 | 410 => {
+                let target = self.target.clone();
+                if let Err(error) = propose(app, ForgetDevice { user, target }.into()).await {
+                    tracing::debug!(%error, "a device that is gone stays until its next notification");
+                }
+                Attempt::Over("gone")
+            }
+            408 | 429 | 503 => Attempt::Again(answer.retry_after),
+            // The server, or one behind it, may have failed after it had passed the notification on.
+            500.. => Attempt::Over("unknown"),
+            _ => Attempt::Over("refused"),
+        })
+    }
+
+    async fn is_told(&self) -> bool {
+        let _place = self.app.push.lanes.second_looks.acquire().await;
+        feeds::untold(&self.app, &[self.notice.due]).await.is_empty()
+    }
+
+    async fn is_still_due(&mut self) -> Result<bool, Trouble> {
+        let due = &[self.notice.due];
+        if self.read_at.elapsed() >= FRESH_FOR {
+            // This node may have been cut off since its claim.
+            let now = ask(&self.app, GetNotices { due }, Level::Linearizable).await?.pop();
+            let Some(notice) = now.filter(|notice| notice.targets.contains(&self.target)) else {
+                return Ok(false);
+            };
+            let targets = Vec::new();
+            self.notice = Notice { targets, ..notice };
+        }
+        let hours = self.notice.quiet_hours.as_ref();
+        Ok(!hours.is_some_and(|hours| quiet::is_quiet(hours, Timestamp::now())))
+    }
+}
+
+fn payload(notice: &Notice) -> Vec<u8> {
+    let (mark, notice) = (notice.due.mark, notice.clone());
+    let notification = wire::Notification {
+        id: format!("{}-{}-{}", mark.rev, mark.seq, mark.user),
+        user: notice.user,
+        room: notice.room,
+        title: notice.title,
+        seq: mark.seq.0,
+        thread: notice.thread.map(|thread| thread.0),
+        sender: notice.sender,
+        text: notice.text,
+        reason: match notice.reason {
+            Reason::Mention => wire::NotificationReason::Mention,
+            Reason::Direct => wire::NotificationReason::Direct,
+            Reason::Message => wire::NotificationReason::Message,
+        },
+    };
+    serde_json::to_vec(&notification).expect("it has only texts and numbers")
+}

@@ -1,0 +1,114 @@
+//! Notifications for users who have no feed open (docs/adr/0021-notifications.md).
+//!
+//! Start at `sender`, which follows the journal on the leader and claims what is due. `delivery` takes one notification to
+//! one device, within the bounds of `lanes`.
+
+mod delivery;
+pub(crate) mod feeds;
+mod lanes;
+pub(crate) mod quiet;
+pub(crate) mod sender;
+pub(crate) mod web_push;
+
+use std::time::{Duration, Instant};
+
+use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
+use quorate_state_machine::audit::OF_THE_NODE;
+use quorate_state_machine::{Ask, Caller, Command, Conditions, Envelope, Rejection, SpaceId};
+use tokio::sync::OnceCell;
+use tokio_util::task::TaskTracker;
+
+use self::feeds::Feeds;
+use self::lanes::Lanes;
+use self::web_push::Vapid;
+use crate::app::App;
+use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
+
+/// For a read or a write of the node's own.
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a node that stops goes on with what it has claimed.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct Push {
+    pub(crate) feeds: Feeds,
+    lanes: Lanes,
+    vapid: OnceCell<Vapid>,
+    /// Claims and deliveries under way.
+    tasks: TaskTracker,
+    outcomes: IntCounterVec,
+    pending: IntGauge,
+}
+
+impl Push {
+    pub(crate) fn new(registry: &Registry) -> Self {
+        let outcomes = Opts::new("quorate_notifications_total", "Notifications, by what became of them.");
+        let outcomes = IntCounterVec::new(outcomes, &["outcome"]).expect("the names are valid");
+        let pending = IntGauge::new(
+            "quorate_notifications_pending",
+            "Notifications that this node has claimed and is still sending.",
+        )
+        .expect("the name and help are valid");
+        registry
+            .register(Box::new(outcomes.clone()))
+            .and_then(|()| registry.register(Box::new(pending.clone())))
+            .expect("a registry serves one router");
+        Self {
+            feeds: Feeds::default(),
+            lanes: Lanes::default(),
+            vapid: OnceCell::new(),
+            tasks: TaskTracker::new(),
+            outcomes,
+            pending,
+        }
+    }
+
+    /// No other node will send what this one has claimed.
+    pub(crate) async fn finish(&self) {
+        self.tasks.close();
+        if tokio::time::timeout(FINISH_TIMEOUT, self.tasks.wait()).await.is_err() {
+            tracing::warn!(pending = self.pending.get(), "giving up notifications");
+        }
+    }
+
+    fn count(&self, outcome: &str) {
+        self.outcomes.with_label_values(&[outcome]).inc();
+    }
+}
+
+/// Why the store did not do what the node asked for.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Trouble {
+    #[error("{}", .0.detail)]
+    Refused(Rejection),
+    #[error(transparent)]
+    Replica(#[from] ReplicaError),
+    #[error("the key for web push is not usable")]
+    Key,
+}
+
+async fn ask<Q: Ask>(app: &App, question: Q, level: Level) -> Result<Q::Answer, Trouble> {
+    let options = ReadOptions {
+        deadline: Instant::now() + STORE_TIMEOUT,
+        level,
+        min_position: None,
+    };
+    let answered = app.replica.ask(Caller::Root, question, options).await?;
+    answered.answer.map_err(Trouble::Refused)
+}
+
+async fn propose(app: &App, command: Command) -> Result<(), Trouble> {
+    let envelope = Envelope {
+        space: SpaceId::MAIN,
+        caller: Caller::Root,
+        request_id: OF_THE_NODE.to_owned(),
+        idempotency: None,
+        conditions: Conditions::default(),
+        command,
+    };
+    let options = WriteOptions {
+        deadline: Instant::now() + STORE_TIMEOUT,
+        redirect: false,
+    };
+    let written = app.replica.write(envelope, options).await?;
+    written.outcome.response.map(drop).map_err(Trouble::Refused)
+}

@@ -1,0 +1,150 @@
+//! The leader follows the journal, claims what is due, and hands it to deliveries.
+//!
+//! Being the leader only saves work. What keeps two nodes from sending the same is the claim.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_state_machine::Revision;
+use quorate_state_machine::push::{ClaimDue, Due, FindDue, GetNotices, Mark, Notice, Stretch};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::{Trouble, ask, delivery, feeds, propose};
+use crate::app::App;
+use crate::replica::{Level, RaftState, ReplicaError};
+
+/// By the clock, so that no write has to wake this task.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// A message waits for receipts, which the leader gathers for a second. After a failover, feeds come back meanwhile.
+const GRACE: Duration = Duration::from_secs(2);
+/// Notifications in one claim: what is lost if the node dies right after it.
+const CLAIMED_MAX: usize = 64;
+/// The next claim waits for the deliveries of the last one, but no longer than this.
+const PACE: Duration = Duration::from_millis(100);
+/// How long a claim waits for a push service that works off a backlog, as after a call to a large room.
+const BUSY_WAIT: Duration = Duration::from_secs(1);
+/// While the store changes and nothing is due, the mark is moved so often: the next leader reads on from there.
+const KEEP_UP_EVERY: Duration = Duration::from_secs(10);
+/// How long a claim without an answer is repeated. If it was committed after all, its notifications are lost then.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Runs for as long as the node serves.
+pub(crate) async fn run(app: Weak<App>) {
+    let mut sender = None;
+    loop {
+        sleep(LOOK_EVERY).await;
+        let Some(app) = app.upgrade().filter(|app| !app.closing.is_cancelled()) else {
+            return;
+        };
+        if !leads(&app) || !app.replica.has_devices() {
+            sender = None;
+        } else if let Err(error) = sender.get_or_insert_with(Sender::new).catch_up(&app).await {
+            tracing::debug!(%error, "notifications have to wait");
+        }
+    }
+}
+
+fn leads(app: &App) -> bool {
+    app.replica.status().state == RaftState::Leader && !app.closing.is_cancelled()
+}
+
+async fn room_for(app: &App, notices: &[Notice]) {
+    let origins: BTreeSet<String> = notices
+        .iter()
+        .flat_map(|notice| &notice.targets)
+        .map(delivery::origin_of)
+        .collect();
+    for origin in origins {
+        while app.push.lanes.is_busy(&origin, Instant::now().into_std()) {
+            sleep(PACE).await;
+        }
+    }
+}
+
+struct Sender {
+    /// The store's revision at each look within the grace.
+    seen: VecDeque<(Instant, Revision)>,
+    /// Nothing is due up to here.
+    done: Mark,
+    claimed_at: Instant,
+    /// Of the last claim.
+    deliveries: Vec<JoinHandle<()>>,
+}
+
+impl Sender {
+    fn new() -> Self {
+        Self {
+            seen: VecDeque::new(),
+            done: Mark::after(Revision(0)),
+            claimed_at: Instant::now(),
+            deliveries: Vec::new(),
+        }
+    }
+
+    /// Deals with all messages whose grace is over.
+    async fn catch_up(&mut self, app: &Arc<App>) -> Result<(), Trouble> {
+        let now = Instant::now();
+        self.seen.push_back((now, app.replica.status().position.revision));
+        let ripe = self.seen.partition_point(|(at, _)| *at + GRACE <= now);
+        let Some((_, through)) = self.seen.drain(..ripe).next_back() else {
+            return Ok(());
+        };
+        while self.done < Mark::after(through) && leads(app) {
+            let after = self.done;
+            let found = ask(app, FindDue { after, through }, Level::Local).await?;
+            let Some(Stretch { mut claimed, due, end }) = found.filter(|stretch| stretch.end > after) else {
+                break;
+            };
+            for asked in due.chunks(feeds::ASKED_MAX) {
+                for part in feeds::untold(app, asked).await.chunks(CLAIMED_MAX) {
+                    claimed = self.send(app, claimed, part).await?;
+                }
+            }
+            // The next leader must not send what a feed has told.
+            let passed_over = due.last().is_some_and(|last| last.mark > claimed);
+            if claimed < end && (passed_over || self.claimed_at.elapsed() >= KEEP_UP_EVERY) {
+                self.claim(app, claimed, end).await?;
+            }
+            self.done = end;
+        }
+        Ok(())
+    }
+
+    /// Returns how far it has claimed.
+    async fn send(&mut self, app: &Arc<App>, from: Mark, due: &[Due]) -> Result<Mark, Trouble> {
+        let to = due.last().expect("no chunk is empty").mark;
+        // Whatever takes time comes before the claim, where the node's death loses nothing.
+        let _ = timeout(PACE, join_all(std::mem::take(&mut self.deliveries))).await;
+        app.outgoing.prepare().await;
+        let notices = ask(app, GetNotices { due }, Level::Local).await?;
+        let read_at = Instant::now();
+        let _ = timeout(BUSY_WAIT, room_for(app, &notices)).await;
+        let _under_way = app.push.tasks.token();
+        self.claim(app, from, to).await?;
+        for notice in notices {
+            self.deliveries.extend(delivery::begin(app, notice, read_at));
+        }
+        Ok(to)
+    }
+
+    async fn claim(&mut self, app: &App, from: Mark, to: Mark) -> Result<(), Trouble> {
+        if !leads(app) {
+            return Err(ReplicaError::NoLeader.into());
+        }
+        let nonce = rand::random();
+        self.claimed_at = Instant::now();
+        loop {
+            match propose(app, ClaimDue { from, to, nonce }.into()).await {
+                Err(Trouble::Replica(_))
+                    if self.claimed_at.elapsed() < CLAIM_TIMEOUT && !app.closing.is_cancelled() =>
+                {
+                    sleep(LOOK_EVERY).await;
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! A request to a browser's push service (RFC 8030): encrypted for the browser (RFC 8291), signed by the cluster (RFC 8292).
+
+use std::ops::Range;
+
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING as ES256, EcdsaKeyPair, KeyPair};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use http::{HeaderMap, HeaderValue, header};
+use jiff::Timestamp;
+use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use quick_cache::sync::Cache;
+use quorate_client::wire;
+use quorate_state_machine::push::{GetPushKey, KeepPushKey, PushKey, WebPushKeys};
+use serde_json::json;
+use web_push_native::p256::PublicKey;
+
+use super::{Trouble, ask, propose};
+use crate::app::App;
+use crate::problem::Problem;
+use crate::replica::Level;
+
+/// Some push services refuse a token that names no contact at all.
+const NO_CONTACT: &str = "mailto:nobody@quorate.invalid";
+/// How long the push service keeps a notification for a device that is off.
+const TTL_S: u32 = 24 * 60 * 60;
+/// A token is used for one such period and is valid for two: well within the 24 hours of RFC 8292.
+const TOKEN_PERIOD_S: i64 = 6 * 60 * 60;
+/// The least used go, and are signed again.
+const TOKENS_MAX: usize = 256;
+/// Where the size of records stands in a body (RFC 8188, section 2.1).
+const RECORD_SIZE_AT: Range<usize> = 16..20;
+const RECORD_SIZE: u32 = 4096;
+
+pub(crate) struct Vapid {
+    /// Uncompressed, in base64url.
+    pub(crate) public_key: String,
+    key: EncodingKey,
+    contact: String,
+    /// By origin and period.
+    tokens: Cache<(String, i64), HeaderValue>,
+}
+
+/// The cluster's key, which is made when it is first needed.
+pub(crate) async fn vapid(app: &App) -> Result<&Vapid, Trouble> {
+    app.push.vapid.get_or_try_init(|| load(app)).await
+}
+
+async fn load(app: &App) -> Result<Vapid, Trouble> {
+    let mut kept = ask(app, GetPushKey, Level::Local).await?;
+    if kept.is_none() {
+        let made = EcdsaKeyPair::generate(&ES256).and_then(|pair| pair.to_pkcs8v1());
+        let key = PushKey(made.map_err(|_| Trouble::Key)?.as_ref().to_vec());
+        propose(app, KeepPushKey { key }.into()).await?;
+        // Another node may have been first.
+        kept = ask(app, GetPushKey, Level::Linearizable).await?;
+    }
+    let PushKey(key) = kept.ok_or(Trouble::Key)?;
+    let pair = EcdsaKeyPair::from_pkcs8(&ES256, &key).map_err(|_| Trouble::Key)?;
+    Ok(Vapid {
+        public_key: URL_SAFE_NO_PAD.encode(pair.public_key()),
+        key: EncodingKey::from_ec_der(&key),
+        contact: app.accounts.push_contact.as_deref().unwrap_or(NO_CONTACT).to_owned(),
+        tokens: Cache::new(TOKENS_MAX),
+    })
+}
+
+impl Vapid {
+    /// Headers and body.
+    pub(super) fn request(
+        &self,
+        origin: &str,
+        keys: &WebPushKeys,
+        payload: Vec<u8>,
+    ) -> Result<(HeaderMap, Vec<u8>), Trouble> {
+        let browser = PublicKey::from_sec1_bytes(&keys.p256dh).map_err(|_| Trouble::Key)?;
+        let mut body = web_push_native::encrypt(payload, &browser, &keys.auth.into()).map_err(|_| Trouble::Key)?;
+        // The library writes the size of the one record, but RFC 8291, section 4, asks for a greater number.
+        body[RECORD_SIZE_AT].copy_from_slice(&RECORD_SIZE.to_be_bytes());
+        let mut headers = HeaderMap::new();
+        headers.insert(header::AUTHORIZATION, self.authorization(origin)?);
+        headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static("aes128gcm"));
+        headers.insert(
+            header::CONTENT_TYPE,
+            HeaderValue::from_static("application/octet-stream"),
+        );
+        headers.insert("ttl", TTL_S.into());
+        Ok((headers, body))
+    }
+
+    fn authorization(&self, origin: &str) -> Result<HeaderValue, Trouble> {
+        let period = Timestamp::now().as_second() / TOKEN_PERIOD_S;
+        self.tokens.get_or_insert_with(&(origin.to_owned(), period), || {
+            let claims = json!({ "aud": origin, "exp": (period + 2) * TOKEN_PERIOD_S, "sub": self.contact });
+            let token = jsonwebtoken::encode(&Header::new(Algorithm::ES256), &claims, &self.key);
+            let value = format!("vapid t={}, k={}", token.map_err(|_| Trouble::Key)?, self.public_key);
+            let mut value = HeaderValue::try_from(value).expect("base64url fits a header");
+            value.set_sensitive(true);
+            Ok(value)
+        })
+    }
+}
+
+pub(crate) fn parse_keys(keys: &wire::WebPushKeys) -> Result<WebPushKeys, Problem> {
+    let p256dh = bytes::<65>(&keys.p256dh).filter(|point| PublicKey::from_sec1_bytes(point).is_ok());
+    let bad = |what: &str| Problem::bad_request(format!("web_push: {what} in base64url"));
+    Ok(WebPushKeys {
+        p256dh: p256dh.ok_or_else(|| bad("p256dh is an uncompressed point of P-256"))?,
+        auth: bytes(&keys.auth).ok_or_else(|| bad("auth is 16 bytes"))?,
+    })
+}
+
+fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
+    URL_SAFE_NO_PAD.decode(text.trim_end_matches('=')).ok()?.try_into().ok()
+}

@@ -1,0 +1,108 @@
+//! Web push reaches a browser once, whichever node leads, and not while a feed is open on another node.
+
+mod browser;
+
+use quorate_torture::cli;
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::Call;
+use quorate_torture::stream::Stream;
+use quorate_torture::wait::eventually;
+use serde_json::json;
+
+use self::browser::{Browser, CONTACT};
+use crate::{CLUSTER_VERSION, SOON};
+
+/// Ann and bob are in the room `tea`, and want all its messages in their browsers.
+async fn start() -> (Cluster, [Browser; 2]) {
+    let args = ["--outgoing-allow", "127.0.0.1", "--push-contact", CONTACT];
+    let cluster = Cluster::options().serve_args(&args).start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    // Each node may make a key now. All must answer with the one that is kept.
+    let key = async |id| {
+        cluster
+            .expect(id, Call::get("/v1/push/key"), 200)
+            .await
+            .unwrap()
+            .json()
+            .unwrap()
+    };
+    let (one, two, three) = tokio::join!(key(1), key(2), key(3));
+    assert!(one == two && two == three);
+    let key = one["public_key"].as_str().unwrap();
+    assert_eq!(run(&cluster, &["notify", "key"]).await.trim(), key);
+
+    let browsers = [Browser::subscribe(key).await, Browser::subscribe(key).await];
+    run(&cluster, &["room", "create", "tea"]).await;
+    for (user, browser) in ["ann", "bob"].into_iter().zip(&browsers) {
+        let subscription = browser.subscription().to_string();
+        run(&cluster, &["user", "create", user]).await;
+        run(&cluster, &["room", "join", "tea", "--as", user]).await;
+        run(
+            &cluster,
+            &["notify", "add", "laptop", "--web-push", &subscription, "--as", user],
+        )
+        .await;
+        run(&cluster, &["notify", "settings", "--level", "all", "--as", user]).await;
+    }
+    (cluster, browsers)
+}
+
+async fn run(cluster: &Cluster, args: &[&str]) -> String {
+    let output = cli::run(cluster.cli(args), SOON).await.unwrap();
+    assert_eq!(output.code, Some(0), "{args:?}: {}", output.stderr);
+    output.stdout
+}
+
+async fn expect(browser: &Browser, texts: &[&str]) {
+    let enough = async || match browser.texts() {
+        got if got.len() >= texts.len() => Ok(got),
+        got => Err(format!("{got:?}")),
+    };
+    assert_eq!(eventually("notifications come", SOON, enough).await.unwrap(), texts);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn web_push_comes_once_through_a_killed_leader() {
+    let (cluster, browsers) = start().await;
+    let texts = ["sent by the old leader", "茶 for the new one", "after all"];
+    let all_have = async |count| {
+        for browser in &browsers {
+            expect(browser, &texts[..count]).await;
+        }
+    };
+    run(&cluster, &["send", "tea", texts[0]]).await;
+    all_have(1).await;
+
+    let leader = cluster.leader().await.unwrap();
+    let send = Call::post("/v1/rooms/tea/messages", &json!({ "text": texts[1] }));
+    cluster.expect(leader, send, 201).await.unwrap();
+    cluster.kill(leader).await.unwrap();
+    all_have(2).await;
+
+    // It leads again, and knows only from the log what was sent meanwhile.
+    cluster.restart(leader).unwrap();
+    cluster.wait_all_ready().await.unwrap();
+    cluster.transfer(leader, Some(leader)).await.unwrap();
+    run(&cluster, &["send", "tea", texts[2]]).await;
+    all_have(3).await;
+    cluster.verify().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_feed_on_another_node_keeps_notifications_away_until_that_node_dies() {
+    let (cluster, [ann, bob]) = start().await;
+    let follower = cluster.others(cluster.leader().await.unwrap())[0];
+    let (url, call) = (cluster.node(follower).url(), Call::get("/v1/stream").as_user("ann"));
+    let feed = Stream::open(cluster.http(), &url, call).await.unwrap();
+    assert!(feed.is_ok());
+    run(&cluster, &["send", "tea", "open"]).await;
+    expect(&bob, &["open"]).await;
+    cluster.kill(follower).await.unwrap();
+    run(&cluster, &["send", "tea", "closed"]).await;
+    expect(&ann, &["closed"]).await;
+
+    let list = ["notify", "list", "--as", "ann"];
+    assert!(run(&cluster, &list).await.contains("laptop"));
+    run(&cluster, &["notify", "remove", "laptop", "--as", "ann"]).await;
+    assert!(!run(&cluster, &list).await.contains("laptop"));
+}

@@ -1,0 +1,128 @@
+//! A push service and the browser behind it, by RFC 8188, 8291 and 8292, without the library that the nodes encrypt with.
+
+use std::sync::{Arc, Mutex};
+
+use aws_lc_rs::{aead, agreement, hmac, signature};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
+use http_body_util::BodyExt;
+use hyper::body::{Bytes, Incoming};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+
+pub(super) const CONTACT: &str = "mailto:ops@example.org";
+
+pub(super) struct Browser {
+    origin: String,
+    private: agreement::PrivateKey,
+    public: Vec<u8>,
+    auth: [u8; 16],
+    /// The one that it subscribed with.
+    server_key: String,
+    requests: Arc<Mutex<Vec<Request<Bytes>>>>,
+}
+
+impl Browser {
+    pub(super) async fn subscribe(server_key: &str) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let private = agreement::PrivateKey::generate(&agreement::ECDH_P256).unwrap();
+        let browser = Self {
+            origin: format!("http://{}", listener.local_addr().unwrap()),
+            public: private.compute_public_key().unwrap().as_ref().to_vec(),
+            private,
+            auth: rand::random(),
+            server_key: server_key.to_owned(),
+            requests: Arc::default(),
+        };
+        let requests = browser.requests.clone();
+        let accept = service_fn(move |request: Request<Incoming>| {
+            let requests = requests.clone();
+            async move {
+                let (head, body) = request.into_parts();
+                let body = body.collect().await?.to_bytes();
+                requests.lock().unwrap().push(Request::from_parts(head, body));
+                hyper::Result::Ok(Response::builder().status(201).body(String::new()).unwrap())
+            }
+        });
+        tokio::spawn(async move {
+            while let Ok((socket, _)) = listener.accept().await {
+                tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(socket), accept.clone()));
+            }
+        });
+        browser
+    }
+
+    pub(super) fn subscription(&self) -> Value {
+        json!({
+            "endpoint": format!("{}/push/secret-path", self.origin),
+            "expirationTime": null,
+            "keys": { "p256dh": BASE64.encode(&self.public), "auth": BASE64.encode(self.auth) },
+        })
+    }
+
+    /// Of all notifications so far. Panics at one that a push service or a browser would refuse.
+    pub(super) fn texts(&self) -> Vec<String> {
+        let text = |request: &Request<Bytes>| {
+            let header = |name: &str| request.headers()[name].to_str().unwrap();
+            assert_eq!(request.method(), "POST");
+            assert_eq!(request.uri(), "/push/secret-path");
+            assert_eq!(header("content-encoding"), "aes128gcm");
+            assert!(header("ttl").parse::<u32>().unwrap() > 0);
+            self.check_sender(header("authorization"));
+            self.decrypt(request.body())["text"].as_str().unwrap().to_owned()
+        };
+        self.requests.lock().unwrap().iter().map(text).collect()
+    }
+
+    fn check_sender(&self, authorization: &str) {
+        let bytes = |text: &str| BASE64.decode(text).unwrap();
+        let (token, key) = authorization
+            .strip_prefix("vapid t=")
+            .unwrap()
+            .split_once(", k=")
+            .unwrap();
+        assert_eq!(key, self.server_key);
+        let (signed, proof) = token.rsplit_once('.').unwrap();
+        let key = signature::UnparsedPublicKey::new(&signature::ECDSA_P256_SHA256_FIXED, bytes(key));
+        key.verify(signed.as_bytes(), &bytes(proof)).unwrap();
+        let (head, claims) = signed.split_once('.').unwrap();
+        let [head, claims] = [head, claims].map(|part| serde_json::from_slice::<Value>(&bytes(part)).unwrap());
+        assert_eq!(head["alg"], "ES256");
+        assert_eq!(claims["aud"], self.origin);
+        assert_eq!(claims["sub"], CONTACT);
+        let left_s = claims["exp"].as_i64().unwrap() - jiff::Timestamp::now().as_second();
+        assert!((1..=24 * 60 * 60).contains(&left_s), "{claims}");
+    }
+
+    fn decrypt(&self, body: &[u8]) -> Value {
+        assert!(body.len() <= 4096);
+        let (salt, record_size) = (&body[..16], u32::from_be_bytes(body[16..20].try_into().unwrap()));
+        let (sender, record) = body[21..].split_at(body[20].into());
+        assert!(record.len() < record_size as usize);
+        let peer = agreement::UnparsedPublicKey::new(&agreement::ECDH_P256, sender);
+        let shared = agreement::agree(&self.private, peer, (), |shared| Ok(shared.to_vec())).unwrap();
+        let info = [b"WebPush: info\0".as_slice(), &self.public, sender].concat();
+        let material = hkdf(&self.auth, &shared, &info);
+        let key = hkdf(salt, &material, b"Content-Encoding: aes128gcm\0");
+        let key = aead::LessSafeKey::new(aead::UnboundKey::new(&aead::AES_128_GCM, &key[..16]).unwrap());
+        let nonce = hkdf(salt, &material, b"Content-Encoding: nonce\0");
+        let nonce = aead::Nonce::try_assume_unique_for_key(&nonce[..12]).unwrap();
+        let mut record = record.to_vec();
+        let padded = key.open_in_place(nonce, aead::Aad::empty(), &mut record).unwrap();
+        let end = padded.iter().rposition(|byte| *byte != 0).unwrap();
+        assert_eq!(padded[end], 2, "the mark of the last record");
+        serde_json::from_slice(&padded[..end]).unwrap()
+    }
+}
+
+/// Its first 32 bytes.
+fn hkdf(salt: &[u8], secret: &[u8], info: &[u8]) -> Vec<u8> {
+    let mac = |key: &[u8], data: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), data);
+    mac(mac(salt, secret).as_ref(), &[info, &[1]].concat())
+        .as_ref()
+        .to_vec()
+}

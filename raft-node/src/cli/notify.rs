@@ -1,0 +1,138 @@
+//! `quorate notify …`: where somebody is notified, and of what.
+
+use clap::Subcommand;
+use quorate_client::Client;
+use quorate_client::wire::{
+    DeviceKind, NotificationLevel, NotificationSettings, PushDevice, PushTarget, QuietHours, WebPush,
+};
+use serde_json::json;
+
+use super::exit::Failure;
+use super::output::{Output, visible};
+
+const EXAMPLES: &str = "Examples:
+  quorate notify add pager --url https://hooks.example.org/8f3a --as alice
+  quorate notify add laptop --web-push \"$(cat subscription.json)\" --as alice
+  quorate notify settings --level all --quiet 22:00-07:00 --time-zone Europe/Berlin --as alice
+  quorate notify remove pager --as alice
+
+You are notified of unread messages while none of your feeds is open, such as the page or `quorate tail`.
+A device that was added with a token is removed when that session ends.
+Addresses must be public, or in the nodes' --outgoing-allow.";
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Notify {
+    /// Have your notifications sent to a web hook or a browser
+    #[command(group = clap::ArgGroup::new("target").required(true))]
+    Add {
+        /// Your name for it; a device of that name is replaced
+        device: String,
+        /// A web hook, which gets each notification as JSON in a POST
+        #[arg(long, group = "target")]
+        url: Option<String>,
+        /// What a browser's PushSubscription.toJSON() gives
+        #[arg(long, group = "target", value_name = "JSON", value_parser = parse_subscription)]
+        web_push: Option<WebPush>,
+    },
+    /// List your devices
+    List,
+    /// Stop notifications to a device
+    Remove {
+        /// Its name in the list
+        device: String,
+    },
+    /// Show what you are notified of; options change only what they name
+    Settings {
+        /// all, mentions (and direct messages) or nothing
+        #[arg(long, value_parser = |word: &str| NotificationLevel::try_from(word.to_owned()))]
+        level: Option<NotificationLevel>,
+        /// No notifications in this part of each day, such as 22:00-07:00
+        #[arg(long, value_name = "FROM-TO", requires = "time_zone", value_parser = parse_hours)]
+        quiet: Option<(String, String)>,
+        /// The zone of the quiet hours, such as Europe/Berlin
+        #[arg(long, value_name = "ZONE", requires = "quiet")]
+        time_zone: Option<String>,
+        /// Remove the quiet hours
+        #[arg(long, conflicts_with_all = ["quiet", "time_zone"])]
+        no_quiet: bool,
+    },
+    /// Print the public key that browsers subscribe with
+    Key,
+}
+
+impl Notify {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Notify::Add { device, url, web_push } => {
+                let target = web_push.map(PushTarget::web_push).or(url.map(PushTarget::web_hook));
+                let target = target.expect("the line has one of them");
+                client.put_device(&device, &target).await?;
+                output.value(&json!({ "device": device, "added": true }), || {
+                    format!("notifications go to {}", visible(&device))
+                })
+            }
+            Notify::List => {
+                let list = client.devices().await?;
+                output.table(&list, &["device", "kind", "added at", "url"], || {
+                    list.devices.iter().cloned().map(row).collect()
+                })
+            }
+            Notify::Remove { device } => {
+                client.delete_device(&device).await?;
+                output.value(&json!({ "device": device, "removed": true }), || {
+                    format!("no more notifications go to {}", visible(&device))
+                })
+            }
+            Notify::Settings {
+                level,
+                quiet,
+                time_zone,
+                no_quiet,
+            } => {
+                let mut settings = client.notification_settings().await?;
+                let hours = quiet.zip(time_zone);
+                let hours = hours.map(|((from, to), time_zone)| QuietHours { from, to, time_zone });
+                if level.is_some() || hours.is_some() || no_quiet {
+                    settings.level = level.unwrap_or(settings.level);
+                    settings.quiet_hours = hours.or(settings.quiet_hours.filter(|_| !no_quiet));
+                    client.put_notification_settings(&settings).await?;
+                }
+                output.value(&settings, || in_words(&settings))
+            }
+            Notify::Key => {
+                let key = client.push_key().await?;
+                output.value(&key, || key.public_key.clone())
+            }
+        }
+    }
+}
+
+fn row(device: PushDevice) -> Vec<String> {
+    let kind = match device.kind {
+        DeviceKind::WebHook => "web hook",
+        DeviceKind::WebPush => "web push",
+    };
+    vec![device.device, kind.to_owned(), device.created_at, device.url]
+}
+
+fn in_words(settings: &NotificationSettings) -> String {
+    let level = match settings.level {
+        NotificationLevel::All => "notified of all messages",
+        NotificationLevel::Mentions => "notified of mentions and direct messages",
+        NotificationLevel::Nothing => "notified of nothing",
+    };
+    match &settings.quiet_hours {
+        Some(QuietHours { from, to, time_zone }) => format!("{level}; quiet from {from} to {to} in {time_zone}"),
+        None => level.to_owned(),
+    }
+}
+
+fn parse_subscription(text: &str) -> Result<WebPush, serde_json::Error> {
+    serde_json::from_str(text)
+}
+
+fn parse_hours(text: &str) -> Result<(String, String), &'static str> {
+    let (from, to) = text.split_once('-').ok_or("give two times, such as 22:00-07:00")?;
+    Ok((from.to_owned(), to.to_owned()))
+}

@@ -1,0 +1,102 @@
+//! How far notifications have been dealt with. A node moves the mark before it sends, so nothing is sent twice.
+
+use bincode::{Decode, Encode};
+
+use super::check_node;
+use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::ids::{Revision, Seq, SpaceId, UserId};
+use crate::keys::at;
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::version::NOTIFICATIONS;
+use crate::view::View;
+
+/// A place in the order of all notifications. It is finer than a revision, which may notify a whole room of a whole batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct Mark {
+    pub rev: Revision,
+    pub seq: Seq,
+    pub user: UserId,
+}
+
+impl Mark {
+    /// Behind all notifications of a revision.
+    pub fn after(rev: Revision) -> Self {
+        Self::after_message(rev, Seq(u64::MAX))
+    }
+
+    pub(super) fn after_message(rev: Revision, seq: Seq) -> Self {
+        let user = UserId(u64::MAX);
+        Self { rev, seq, user }
+    }
+}
+
+/// Exists while anybody has a device.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct NotifierRow {
+    /// How many users have devices.
+    users: u64,
+    pub(super) claimed: Mark,
+    /// That of the last claim.
+    nonce: u64,
+}
+
+/// Whether any user has a device.
+pub fn has_devices<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
+    Ok(Reader { view, space }.row(at::Notifier {})?.is_some())
+}
+
+/// A user has got a first device, or lost the last one.
+pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) -> Result<(), Fatal> {
+    let mut row = context.read().row(at::Notifier {})?.unwrap_or(NotifierRow {
+        users: 0,
+        claimed: Mark::after(context.rev),
+        nonce: 0,
+    });
+    row.users = if has_some { row.users + 1 } else { row.users - 1 };
+    match row.users {
+        0 => context.delete(at::Notifier {}),
+        _ => context.put(at::Notifier {}, &row),
+    }
+    Ok(())
+}
+
+/// Moves the mark, if it is still at `from`. The caller may then send what lies between. For root: the leader. It takes no
+/// revision, so it leaves nothing new to follow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ClaimDue {
+    pub from: Mark,
+    pub to: Mark,
+    /// Random. A node that has not heard the outcome repeats the claim, and is known by it.
+    pub nonce: u64,
+}
+
+impl Rules for ClaimDue {
+    const TRAITS: Traits = Traits {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        match self.from < self.to {
+            true => Ok(()),
+            false => Err(Rejection::new(Code::BadRequest, "a claim ends after it begins")),
+        }
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+        check_node(&context.who)?;
+        context.check_conditions(None)?;
+        let (claimed, nonce) = (self.to, self.nonce);
+        match context.read().row(at::Notifier {})? {
+            Some(row) if (row.claimed, row.nonce) == (claimed, nonce) => {}
+            Some(row) if row.claimed == self.from && claimed.rev <= context.system.revision => {
+                context.put_unseen(at::Notifier {}, &NotifierRow { claimed, nonce, ..row });
+            }
+            _ => return Err(Refusal::NotClaimed.into()),
+        }
+        Ok(Done::new(Changed))
+    }
+}

@@ -1,0 +1,222 @@
+//! Where a user is notified. A device goes with the session that registered it, so a lost phone that is signed out from
+//! elsewhere shows no more messages.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use super::{check_node, claims, settings};
+use crate::apply::{Changed, Context, Deleted, Done, Rules, Traits};
+use crate::ids::{Revision, UserId};
+use crate::journal::Touched;
+use crate::keys::at;
+use crate::names;
+use crate::overview::check_has_feed;
+use crate::query::{Ask, State};
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::version::NOTIFICATIONS;
+use crate::view::View;
+
+/// Of one user. One more is refused.
+pub const DEVICES_MAX: usize = 20;
+pub const URL_BYTES_MAX: usize = 2048;
+
+/// Where notifications go. Whoever knows it can send there, so `Debug` does not show it.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Target {
+    pub url: String,
+    /// None: a web hook, which gets plain JSON.
+    pub keys: Option<WebPushKeys>,
+}
+
+impl fmt::Debug for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Target(..)")
+    }
+}
+
+/// What a browser gives to have its notifications encrypted (RFC 8291).
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct WebPushKeys {
+    /// A point of P-256, uncompressed.
+    pub p256dh: [u8; 65],
+    pub auth: [u8; 16],
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Device {
+    pub device: String,
+    pub target: Target,
+    /// The session that registered it last. None: the caller had none.
+    pub session: Option<Revision>,
+    pub created_at_ms: u64,
+    /// It hears of no earlier message.
+    pub created_rev: Revision,
+    pub rev: Revision,
+}
+
+/// By name, and never empty.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DevicesRow {
+    devices: Vec<Device>,
+}
+
+/// Registers a device of the caller, or removes it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutDevice {
+    pub device: String,
+    /// None: it is removed.
+    pub target: Option<Target>,
+}
+
+impl Rules for PutDevice {
+    const TRAITS: Traits = Traits {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        if let Some(target) = &self.target
+            && !(1..=URL_BYTES_MAX).contains(&target.url.len())
+        {
+            let detail = format!("a URL has 1 to {URL_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        names::check("device", &self.device)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+        let Self { device, target } = self;
+        let (user, session) = (context.who.id, context.who.session.map(|(_, began)| began));
+        let mut devices = of_user(&context.read(), user)?;
+        let place = devices.binary_search_by(|known| known.device.cmp(&device));
+        if place.is_err() && target.is_none() {
+            return Err(Refusal::NoDevice { device }.into());
+        }
+        check_has_feed(&context.read(), &context.who)?;
+        context.check_conditions(place.ok().map(|place| devices[place].rev))?;
+        match (place, target) {
+            (_, None) => devices.retain(|known| known.device != device),
+            (Ok(place), Some(target)) => {
+                let known = &mut devices[place];
+                if known.target == target && known.session == session {
+                    return Ok(Done::new(Changed));
+                }
+                (known.target, known.session, known.rev) = (target, session, context.rev);
+            }
+            (Err(_), Some(_)) if devices.len() >= DEVICES_MAX => {
+                let devices_max = DEVICES_MAX as u64;
+                return Err(Refusal::TooManyDevices { devices_max }.into());
+            }
+            (Err(place), Some(target)) => {
+                let new = Device {
+                    device,
+                    target,
+                    session,
+                    created_at_ms: context.wall_ms,
+                    created_rev: context.rev,
+                    rev: context.rev,
+                };
+                devices.insert(place, new);
+            }
+        }
+        keep(context, user, devices)?;
+        context.touch(Touched::Data { user });
+        Ok(Done::new(Changed))
+    }
+}
+
+/// Removes the user's devices with a target that is gone. One that has got another target meanwhile stays. For root: the
+/// node that sent there.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ForgetDevice {
+    pub user: UserId,
+    pub target: Target,
+}
+
+impl Rules for ForgetDevice {
+    const TRAITS: Traits = Traits {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        check_node(&context.who)?;
+        context.check_conditions(None)?;
+        if forget(context, self.user, |device| device.target == self.target)? {
+            context.touch(Touched::Data { user: self.user });
+        }
+        Ok(Done::new(Deleted))
+    }
+}
+
+/// The caller's devices, by name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ListDevices;
+
+impl Ask for ListDevices {
+    type Answer = Vec<Device>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Device>, Stop> {
+        Ok(of_user(read, who.id)?)
+    }
+}
+
+/// The user is deleted.
+pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
+    forget(context, user, |_| true).map(drop)
+}
+
+/// The session has ended.
+pub(crate) fn forget_of_session<V: View>(
+    context: &mut Context<'_, V>,
+    user: UserId,
+    session: Revision,
+) -> Result<(), Fatal> {
+    forget(context, user, |device| device.session == Some(session)).map(drop)
+}
+
+pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<Device>, Fatal> {
+    Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
+}
+
+/// Whether any device went.
+fn forget<V: View>(context: &mut Context<'_, V>, user: UserId, goes: impl Fn(&Device) -> bool) -> Result<bool, Fatal> {
+    let mut devices = of_user(&context.read(), user)?;
+    let any = devices.iter().any(&goes);
+    if any {
+        devices.retain(|device| !goes(device));
+        keep(context, user, devices)?;
+    }
+    Ok(any)
+}
+
+fn keep<V: View>(context: &mut Context<'_, V>, user: UserId, devices: Vec<Device>) -> Result<(), Fatal> {
+    let had_some = context.read().row(at::Devices { user })?.is_some();
+    let has_some = !devices.is_empty();
+    match has_some {
+        true => context.put(at::Devices { user }, &DevicesRow { devices }),
+        false => context.delete(at::Devices { user }),
+    }
+    if had_some != has_some {
+        claims::count_user(context, has_some)?;
+        settings::keep_eager(context, user)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,83 @@
+//! The key by which push services know this cluster (VAPID, RFC 8292). Subscriptions are bound to it, so it never changes.
+
+use std::fmt;
+
+use bincode::{Decode, Encode};
+
+use super::check_node;
+use crate::apply::{Changed, Context, Done, Rules, Traits};
+use crate::keys::at;
+use crate::query::{Ask, State};
+use crate::rejection::{Code, Rejection, Stop};
+use crate::version::NOTIFICATIONS;
+use crate::view::View;
+
+/// A key of P-256 takes 138.
+const KEY_BYTES_MAX: usize = 512;
+
+/// The private key, as PKCS #8. `Debug` does not show it.
+#[derive(Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PushKey(pub Vec<u8>);
+
+impl fmt::Debug for PushKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("PushKey(..)")
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PushKeyRow {
+    key: PushKey,
+}
+
+/// Keeps the key, unless there is one already. For root: the first node that needs it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct KeepPushKey {
+    pub key: PushKey,
+}
+
+impl Rules for KeepPushKey {
+    const TRAITS: Traits = Traits {
+        since: NOTIFICATIONS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        if !(1..=KEY_BYTES_MAX).contains(&self.key.0.len()) {
+            let detail = format!("a key has 1 to {KEY_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Changed>, Stop> {
+        check_node(&context.who)?;
+        context.check_conditions(None)?;
+        if context.read().row(at::PushKey {})?.is_none() {
+            context.put_unseen(at::PushKey {}, &PushKeyRow { key: self.key });
+        }
+        Ok(Done::new(Changed))
+    }
+}
+
+/// The key, if there is one yet. For root: a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct GetPushKey;
+
+impl Ask for GetPushKey {
+    type Answer = Option<PushKey>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Self::Answer, Stop> {
+        check_node(who)?;
+        Ok(read.row(at::PushKey {})?.map(|row| row.key))
+    }
+}
