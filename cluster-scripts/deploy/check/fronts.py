@@ -59,6 +59,14 @@ def long_poll(client, sender, room):
     return took
 
 
+def large_file(client):
+    """Larger than any other body may be."""
+    content = {"text": "x" * (5 << 20)}
+    file = client.must("POST", "/v1/files", content)
+    link = client.must("POST", f"/v1/files/{file['id']}/link")
+    assert json.load(client.open("GET", link["url"])) == content
+
+
 def closed(client):
     assert client.ask("GET", "/metrics")[0] == 404, "everybody may read the metrics"
 
@@ -161,6 +169,7 @@ def with_nodes(proxy, folder, certificate, nodes):
             behaviour(web.Client(port, certificate, user=reader), web.Client(nodes[1]), room)
             for behaviour in (stream, long_poll, websocket)
         ]
+        large_file(web.Client(port, certificate, user=reader))
         closed(web.Client(port, certificate))
     return took[:2]
 
@@ -170,7 +179,7 @@ def try_out(proxy, folder, certificate, nodes):
     with_dying_nodes(proxy, folder, certificate)
     return (
         f"{proxy.name}: an event took {streamed * 1000:.0f} ms in a stream, {polled * 1000:.0f} ms in a long poll; "
-        "WebSockets and addresses are right, and no write is sent twice"
+        "WebSockets, files and addresses are right, and no write is sent twice"
     )
 
 
