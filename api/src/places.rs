@@ -189,6 +189,8 @@ mod tests {
             streams_max: 1,
             sockets_max: 1,
             bodies_max: 1,
+            uploads_max: 1,
+            downloads_max: 1,
             ..Limits::default()
         };
         for full in Class::ALL {
