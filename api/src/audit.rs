@@ -333,11 +333,20 @@ impl Call {
     /// Notes that an admin reads a room that he is not in.
     pub(crate) fn note_look(&self, caller: Caller) {
         if self.app.replica.is_audited() {
-            let has_room = self.operation.path.contains("{room}");
-            let room = has_room.then(|| self.name("room").ok()).flatten();
-            let told = (Deed::ReadRoom, room.map(About::Room).into_iter().collect());
-            self.note_once(caller, told);
+            let room = match self.operation.path.contains("{room}") {
+                true => self.name("room").ok(),
+                false => self
+                    .params()
+                    .ok()
+                    .and_then(|query| query.get("room").map(str::to_owned)),
+            };
+            self.note_look_into(caller, room);
         }
+    }
+
+    /// The same for a room that the request need not name.
+    pub(crate) fn note_look_into(&self, caller: Caller, room: Option<String>) {
+        self.note_once(caller, (Deed::ReadRoom, room.map(About::Room).into_iter().collect()));
     }
 
     /// Notes what was done.

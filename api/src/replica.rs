@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
+use quorate_search::Search;
 use quorate_state_machine::{
     Answered, Ask, Asked, Caller, Envelope, Home, Outcome, Position, Query, Question, SpaceId, Topic,
 };
@@ -45,6 +46,11 @@ pub trait Replica: Send + Sync + 'static {
     /// Whether any user has a device to be notified at. By default nobody has, and no notifications are sent.
     fn has_devices(&self) -> bool {
         false
+    }
+
+    /// This node's search index. By default it has none.
+    fn search(&self) -> Option<Search> {
+        None
     }
 
     /// Where clients reach the nodes of the cluster, as this node knows them. By default none.

@@ -90,6 +90,8 @@ pub struct Config {
     pub file_bytes_max: u64,
     /// Bytes of all files of one user; 0: no limit.
     pub file_quota: u64,
+    /// Whether the node keeps a search index.
+    pub search: bool,
     /// The highest cluster version that this node admits to support: lower than the build's for tests that
     /// play an older build.
     pub cluster_version_max: u32,
@@ -441,6 +443,7 @@ mod tests {
             user_rate_burst: 0,
             file_bytes_max: 100 << 20,
             file_quota: 0,
+            search: false,
             cluster_version_max: VERSION_MAX,
             heartbeat_interval_ms: HEARTBEAT_INTERVAL_MS,
             election_timeout_min_ms: ELECTION_TIMEOUT_MIN_MS,

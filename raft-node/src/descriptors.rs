@@ -4,7 +4,7 @@
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 /// For what is no client's connection: at most 256 peers' connections, 784 files of RocksDB, a snapshot on
-/// its way, 512 notifications, and sockets that are just being refused.
+/// its way, 512 notifications, some hundred files of the search index, and sockets that are just being refused.
 const OTHERS: u64 = 2048;
 
 /// Raises the soft limit to the hard one, and tells the operator if the connections that the node would

@@ -47,6 +47,7 @@ pub mod read_index;
 pub mod recovery;
 pub mod round_trips;
 pub mod runtime;
+mod search;
 pub mod serve;
 pub mod snapshots;
 pub mod start;

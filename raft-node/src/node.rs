@@ -17,6 +17,7 @@ use quorate_api::replica::{
     AdminError, Backup, Change, ClusterStatus, Level, NewNode, NodeStatus, ReadOptions, Replica, ReplicaError,
     Verification, WriteOptions, Written,
 };
+use quorate_search::Search;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{
     Command, Envelope, Home, Outcome, Position, Question, RunId, SpaceId, Topic, audit, push, version,
@@ -88,6 +89,8 @@ pub struct NodeCore<S: StateStore> {
     pub failover: Failover,
     pub changes: Changes,
     pub hashes: StateHashes,
+    /// Set by a process that keeps an index, before it serves clients.
+    pub search: OnceLock<Search>,
     pub whispers: Whispers,
     pub backups: Backups,
     pub(crate) files: OnceLock<Weak<Files<S>>>,
@@ -469,6 +472,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
     fn has_devices(&self) -> bool {
         let any = self.state.read(|view| push::has_devices(view, SpaceId::MAIN));
         any.unwrap_or_default()
+    }
+
+    fn search(&self) -> Option<Search> {
+        self.search.get().cloned()
     }
 
     fn client_urls(&self) -> Vec<String> {

@@ -135,6 +135,7 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
     let core = start(&config, peer_listener, parts, stop_peers.clone()).await?;
     Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
     let _hang_watch = HangWatch::start(log.clone(), parts_fatal)?;
+    let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
     let gauges = Gauges {
         core: core.clone(),
         log: log.clone(),

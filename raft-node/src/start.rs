@@ -156,6 +156,7 @@ pub async fn start<L: LogStore, S: StateStore>(
             backups: Backups::default(),
             files: OnceLock::new(),
             wall,
+            search: std::sync::OnceLock::new(),
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),
             compaction: Compaction::default(),

@@ -7,6 +7,7 @@
 //! state/       the applied state (RocksDB)
 //! files/       the contents of users' files
 //! tmp/         snapshots under way; emptied at each start
+//! search/      the search index; made again from the state if it is missing
 //! incoming/    only while the directory is filled with a backup: see [`seed`]
 //! ```
 //!
@@ -175,6 +176,10 @@ impl NodeDir {
 
     pub fn log_dir(&self) -> PathBuf {
         self.dir.join("log")
+    }
+
+    pub fn search_dir(&self) -> PathBuf {
+        self.dir.join("search")
     }
 
     pub fn state_dir(&self) -> PathBuf {

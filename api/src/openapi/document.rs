@@ -120,7 +120,14 @@ impl Writer {
         }
         parameters
             .into_iter()
-            .map(|parameter| share(&mut self.parameters, "parameters", &key_of(&parameter), parameter))
+            .map(|parameter| {
+                let mut key = key_of(&parameter);
+                // A name in the query may mean something else to a later operation, as `before` does to a search.
+                if parameter["in"] == "query" && self.parameters.get(&key).is_some_and(|first| *first != parameter) {
+                    key = format!("{key}-of-{}", operation.id);
+                }
+                share(&mut self.parameters, "parameters", &key, parameter)
+            })
             .collect()
     }
 

@@ -23,6 +23,7 @@ mod presence;
 mod reactions;
 mod receipts;
 mod rooms;
+mod search;
 mod sessions;
 mod socket;
 mod stream;
@@ -90,6 +91,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     table = notifications::routes(table);
     table = stream::routes(table);
     table = socket::routes(table);
+    table = search::routes(table);
     table = locks::routes(table);
     table = cluster::routes(table);
     table = nodes::routes(table);

@@ -275,6 +275,21 @@ async fn a_stream_that_goes_on_because_its_reader_is_an_admin_is_told() {
     );
 }
 
+#[tokio::test]
+async fn a_search_in_the_rooms_of_others_is_told() {
+    for query in ["tea", "coffee&room=den"] {
+        let node = Node::furnished().await;
+        node.say("hall", &["tea"]).await;
+        node.say("den", &["tea"]).await;
+        follow(&node);
+        crate::search::page(&node, "root", query).await;
+        assert_eq!(
+            told(&node, Deed::ReadRoom).await,
+            ["room.read Done by root [Room(\"den\")]"]
+        );
+    }
+}
+
 /// Nothing is looked up, and the log has no addresses.
 #[tokio::test]
 async fn without_an_audit_nothing_is_noted() {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -13,19 +13,22 @@ use quorate_api::replica::{
     AdminError, Backup, BackupFile, Change, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, Level, NewNode,
     NodeStatus, RaftState, ReadOptions, Replica, ReplicaError, Verification, WriteOptions, Written,
 };
+use quorate_search::{Options, Search};
 use quorate_state_machine::query::standing;
 use quorate_state_machine::{
     Answered, Ask, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Home, Lock, Memory,
-    MemoryView, Outcome, Overlay, Position, Query, Question, RaiseVersion, Revision, RunId, SpaceId, Tick, Topic,
-    VERSION_MAX, apply, audit, journal, push, query,
+    MemoryView, NewLife, Outcome, Overlay, Position, Query, Question, RaiseVersion, Revision, RunId, SpaceId, Tick,
+    Topic, VERSION_MAX, apply, audit, journal, push, query,
 };
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::files::store::MemoryFiles;
+use crate::indexed::Indexed;
 
 pub(crate) struct MemoryReplica {
-    state: Mutex<Memory>,
+    state: Arc<Mutex<Memory>>,
+    index: OnceLock<Indexed>,
     pub(crate) files: Arc<MemoryFiles>,
     topics: Mutex<BTreeMap<Topic, watch::Sender<u64>>>,
     /// The replicated clock: stands still until a test moves it.
@@ -104,7 +107,8 @@ impl MemoryReplica {
             home: Home { node: 1, run: RunId(1) },
         };
         Arc::new(Self {
-            state: Mutex::new(state),
+            state: Arc::new(Mutex::new(state)),
+            index: OnceLock::new(),
             files,
             topics: Mutex::default(),
             elapsed_ms: AtomicU64::new(elapsed_ms),
@@ -127,6 +131,24 @@ impl MemoryReplica {
     /// All that the log has brought about so far.
     pub(crate) fn state(&self) -> MemoryView {
         self.state.lock().unwrap().snapshot()
+    }
+
+    /// The search index. The first call starts it, with room for so many steps.
+    pub(crate) fn index(&self, steps: u64, change: impl FnOnce(&mut Options)) -> &Indexed {
+        self.index
+            .get_or_init(|| Indexed::new(self.state.clone(), steps, change))
+    }
+
+    pub(crate) fn set_state(&self, state: &MemoryView) {
+        *self.state.lock().unwrap() = state.restore();
+    }
+
+    /// As if the state were restored from a backup.
+    pub(crate) fn begin(&self, mut life: NewLife) {
+        let mut state = self.state.lock().unwrap();
+        while let Some(changes) = life.next(&*state).unwrap() {
+            state.write(changes);
+        }
     }
 
     /// Moves the replicated clock on, and sweeps what has expired.
@@ -326,6 +348,10 @@ impl Replica for MemoryReplica {
 
     fn client_urls(&self) -> Vec<String> {
         [7101, 7102].map(|port| format!("http://127.0.0.1:{port}")).into()
+    }
+
+    fn search(&self) -> Option<Search> {
+        Some(self.index(u64::MAX, |_| ()).search())
     }
 
     fn status(&self) -> NodeStatus {

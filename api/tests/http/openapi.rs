@@ -304,6 +304,7 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("GET", "/v1/presence?name=ann", None, 200),
         ("GET", "/v1/rooms/hall/threads", None, 200),
         ("GET", "/v1/rooms/hall/threads/1", None, 200),
+        ("GET", "/v1/search?q=z&limit=1", None, 200),
         ("GET", "/v1/rooms/hall/receipts", None, 200),
         ("GET", "/v1/rooms/hall/messages/1/status", None, 200),
         ("DELETE", "/v1/rooms/hall/messages/1", None, 204),

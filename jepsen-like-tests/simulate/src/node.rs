@@ -226,6 +226,7 @@ impl Node {
             user_rate_burst: 0,
             file_bytes_max: 100 << 20,
             file_quota: 0,
+            search: false,
             cluster_version_max: VERSION_MAX,
             heartbeat_interval_ms: timers.heartbeat_interval_ms,
             election_timeout_min_ms: timers.election_timeout_min_ms,

@@ -294,8 +294,8 @@ fn kinds(dir: &Path) -> BTreeMap<String, PathBuf> {
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
             let within = path.strip_prefix(dir).unwrap().to_str().unwrap();
-            // What is below tmp/ is thrown away at each start.
-            if within == "tmp" {
+            // What is below tmp/ is thrown away at each start. Damage to the search index has a test of its own.
+            if within == "tmp" || within == "search" {
                 continue;
             }
             if path.is_dir() {

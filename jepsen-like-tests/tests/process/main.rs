@@ -45,6 +45,7 @@ mod refused_changes;
 mod released;
 mod replaced_node;
 mod sample_logs;
+mod search;
 mod sessions;
 mod snapshots;
 mod streams;

@@ -32,6 +32,7 @@ mod redact;
 mod revisions;
 mod room;
 mod root_token;
+mod search;
 mod send;
 mod serve;
 mod sessions;
@@ -193,6 +194,8 @@ enum Command {
     Receipts(receipts::Receipts),
     /// Show a page of a room's messages
     History(history::History),
+    /// Find messages by their words
+    Search(search::Search),
     /// List your rooms, each with what you have not read, the newest first
     Inbox(inbox::Inbox),
     /// Follow a room, or all of yours, across failovers, until ctrl-c
@@ -310,6 +313,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Read(read) => block_on(read.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Receipts(receipts) => block_on(receipts.run(global.client(USUAL_DEADLINE)?, output)),
         Command::History(history) => block_on(history.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Search(search) => block_on(search.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Inbox(inbox) => block_on(inbox.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Tail(tail) => block_on(tail.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Lock(lock) => {

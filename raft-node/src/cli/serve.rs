@@ -121,6 +121,9 @@ struct Settings {
     /// What all files of one user may take; root is not limited; 0: no limit [default: 10737418240, which is 10 GiB]
     #[arg(long, env = "QUORATE_FILE_QUOTA", value_name = "BYTES")]
     file_quota: Option<u64>,
+    /// `off`: this node removes its search index and refuses searches, which saves CPU time and disk [default: on]
+    #[arg(long, env = "QUORATE_SEARCH", value_enum)]
+    search: Option<Search>,
     /// Threads that requests and Raft share, at most 255 [default: one less than there are cores, at least 1]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
     worker_threads: Option<NonZeroU8>,
@@ -201,6 +204,13 @@ enum Auth {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]
 #[serde(rename_all = "lowercase")]
+enum Search {
+    On,
+    Off,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]
+#[serde(rename_all = "lowercase")]
 enum SignUp {
     Open,
     Closed,
@@ -267,6 +277,7 @@ impl Settings {
             user_rate_burst: self.user_rate_burst.or(other.user_rate_burst),
             file_bytes_max: self.file_bytes_max.or(other.file_bytes_max),
             file_quota: self.file_quota.or(other.file_quota),
+            search: self.search.or(other.search),
             advertise_client_url: self.advertise_client_url.or(other.advertise_client_url),
             advertise_peer_addr: self.advertise_peer_addr.or(other.advertise_peer_addr),
             round_trip_ms: self.round_trip_ms.or(other.round_trip_ms),
@@ -384,6 +395,7 @@ impl Settings {
             user_rate_burst: self.user_rate_burst.unwrap_or(0),
             file_bytes_max: self.file_bytes_max.unwrap_or(FILE_BYTES_MAX),
             file_quota: self.file_quota.unwrap_or(FILE_QUOTA_BYTES),
+            search: self.search != Some(Search::Off),
             heartbeat_interval_ms: self.heartbeat_interval_ms.unwrap_or(timers.heartbeat_interval_ms),
             election_timeout_min_ms: self.election_timeout_min_ms.unwrap_or(timers.election_timeout_min_ms),
             election_timeout_max_ms: self.election_timeout_max_ms.unwrap_or(timers.election_timeout_max_ms),
@@ -645,6 +657,7 @@ mod tests {
              initial_cluster = \"{CLUSTER}\"\nadvertise_client_url = \"u\"\nadvertise_peer_addr = \"p\"\n\
              heartbeat_interval_ms = 1\nelection_timeout_min_ms = 2\nelection_timeout_max_ms = 3\n\
              user_rate_limit = 4\nuser_rate_burst = 5\nfile_bytes_max = 6\nfile_quota = 7\n\
+             search = \"off\"\n\
              cluster_version_max = 1\ninsecure_listen = true\nlog_format = \"json\"\nauth = \"on\"\n\
              root_token_file = \"t\"\nsession_ttl = \"1d\"\nlog_filter = \"debug\"\nworker_threads = 6\n\
              block_cache_bytes = 7\njoin = \"j\"\nlog_bytes_max = 8\nlog_age_max_s = 9\ndisk_free_min = 10\n\

@@ -129,6 +129,7 @@ impl Cluster {
             user_rate_burst: 0,
             file_bytes_max: 100 << 20,
             file_quota: 0,
+            search: false,
             cluster_version_max: if self.older.contains(&id) {
                 VERSION_MIN
             } else {

@@ -55,6 +55,7 @@ pub mod retention;
 pub mod rooms;
 mod row_cache;
 mod rows;
+pub mod search;
 pub mod sessions;
 pub mod stream;
 pub mod threads;

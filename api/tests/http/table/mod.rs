@@ -129,6 +129,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("DELETE", "/v1/users/{user}/identities", "conflict") => Some("only below cluster version 4"),
         ("PUT", "/v1/users/{user}/password", "conflict") => Some("the same"),
         ("PUT", "/v1/users/{user}/password", "not_found") => Some("who has no token is told nothing"),
+        ("GET", "/v1/search", "conflict") => Some("only below cluster version 4, and with search off"),
         ("GET", "/v1/overview" | "/v1/stream" | "/v1/sync" | "/v1/unread", "conflict") => {
             Some("only below cluster version 4")
         }

@@ -1,0 +1,167 @@
+//! Search: the state says where the caller may search, the index suggests messages, and the state has the last word.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_search::{Order, Part, Rank, Request, Suggested, Wanted};
+use quorate_state_machine::search::{GetHits, GetScope, Hit, Hits};
+use quorate_state_machine::{Code, RoomId, Seq};
+use serde_json::{Value, json};
+
+use super::{Table, page_of, with_next_link};
+use crate::cursor::{self, List};
+use crate::operation::{Operation, Parameter};
+use crate::params::Params;
+use crate::problem::{Kind, Problem};
+use crate::replica::Level;
+use crate::reply::{self, With};
+use crate::request::Call;
+use crate::time::parse_ms;
+use crate::{checks, message};
+
+const LIST: List = List('s');
+const QUERY_CHARS_MAX: usize = 256;
+/// So many more messages than a page has are suggested, because some may have changed or gone.
+const SPARE: usize = 100;
+
+const PARAMETERS: [Parameter; 6] = [
+    Parameter::required(
+        "q",
+        || json!({"type": "string", "minLength": 1, "maxLength": QUERY_CHARS_MAX, "examples": ["tea"]}),
+        "Words that a message must all have, in any case and with any accents; those in double quotes side by side.",
+    ),
+    Parameter::optional(
+        "room",
+        name,
+        "Only this room, which may be any that the caller can read.",
+    ),
+    Parameter::optional("sender", name, "Only messages of this user."),
+    Parameter::optional("before", time, "Only messages sent before this time."),
+    Parameter::optional("after", time, "Only messages sent at this time or later."),
+    Parameter::optional(
+        "order",
+        || json!({"type": "string", "enum": ["best", "newest"], "default": "best"}),
+        "`best`: short messages and those that have the words often come first.",
+    ),
+];
+
+fn name() -> Value {
+    json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"})
+}
+
+fn time() -> Value {
+    json!({"type": "string", "format": "quorate-time", "examples": ["2026-01-31T12:00:00Z"]})
+}
+
+pub(super) fn routes(table: Table) -> Table {
+    table.section("Search").add(
+        Operation::read("/v1/search", "search", "Search messages")
+            .about("In the rooms that the caller is a member of; for root, in all. 409 on a node with `--search off`.")
+            .query(&PARAMETERS)
+            .errors(&[Code::NotFound, Code::NotAMember, Code::Banned, Code::Conflict])
+            .list::<wire::SearchPage>(),
+        search,
+    )
+}
+
+async fn search(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (wanted, order) = (wanted_of(&params)?, order_of(&params)?);
+    let (below, limit) = page_of(&params, LIST)?;
+    let (below, limit) = (below.map(|text| rank_of(&text, order)).transpose()?, limit as usize);
+    let sent_at_ms = time_of(&params, "after")?.unwrap_or(0)..time_of(&params, "before")?.unwrap_or(u64::MAX);
+    let (room, sender) = (name_of(&params, "room")?, name_of(&params, "sender")?);
+    let mut intent = call.read_intent(&params)?;
+
+    let scope = call.read(intent.clone(), GetScope { room, sender }).await?;
+    let off = || Problem::new(Code::Conflict.into(), "this node was started with --search off");
+    let index = call.app.replica.search().ok_or_else(off)?;
+    let request = Request {
+        wanted: wanted.clone(),
+        scope: scope.answer,
+        sent_at_ms,
+        order,
+        below,
+        limit: limit + SPARE,
+    };
+    let suggested = index.suggest(request, scope.position, intent.options.deadline).await;
+    let Suggested { ranks, complete } = suggested.map_err(|busy| Problem::new(Kind::Overloaded, busy.to_string()))?;
+
+    // The first read has brought this node's state as far as was asked for.
+    intent.options.level = Level::Local;
+    let question = GetHits {
+        suggested: ranks.iter().map(|rank| rank.id).collect(),
+        limit,
+        find: move |text: &str| wanted.excerpt(text),
+    };
+    let read = call.read(intent.clone(), question).await?;
+    let Hits { hits, more } = read.answer;
+    for hit in hits.iter().filter(|hit| hit.as_admin) {
+        call.note_look_into(intent.caller()?, Some(hit.message.room.clone()));
+    }
+
+    // A cursor only names a message that is shown: another one would tell what a redacted message has said.
+    let more = more || ranks.len() == limit + SPARE;
+    let page = wire::SearchPage {
+        next_cursor: hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place])),
+        complete: complete && !(more && hits.is_empty()),
+        results: hits.into_iter().map(shown).collect(),
+    };
+    let response = reply::json(StatusCode::OK, &page)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, page.next_cursor.as_deref()))
+}
+
+fn wanted_of(params: &Params) -> Result<Wanted, Problem> {
+    let query = params
+        .get("q")
+        .filter(|query| (1..=QUERY_CHARS_MAX).contains(&query.chars().count()));
+    let bad = || Problem::bad_request(format!("q must have 1 to {QUERY_CHARS_MAX} characters"));
+    query.map(Wanted::parse).ok_or_else(bad)
+}
+
+fn order_of(params: &Params) -> Result<Order, Problem> {
+    match params.get("order") {
+        None | Some("best") => Ok(Order::Best),
+        Some("newest") => Ok(Order::Newest),
+        Some(_) => Err(Problem::bad_request("order must be best or newest")),
+    }
+}
+
+fn name_of(params: &Params, what: &str) -> Result<Option<String>, Problem> {
+    let checked = |name: &str| checks::name(what, name).map(|()| name.to_owned());
+    params.get(what).map(checked).transpose()
+}
+
+fn time_of(params: &Params, what: &str) -> Result<Option<u64>, Problem> {
+    let bad = || Problem::bad_request(format!("{what} must be a time as RFC 3339 writes it"));
+    let ms = params
+        .get(what)
+        .map(|text| parse_ms(text).ok_or_else(bad))
+        .transpose()?;
+    // Nothing was sent before 1970.
+    Ok(ms.map(|ms| u64::try_from(ms).unwrap_or(0)))
+}
+
+fn cursor_of(Rank { score, sent_at_ms, id }: Rank) -> String {
+    cursor::encode(LIST, &format!("{score}.{sent_at_ms}.{}.{}", id.0, id.1))
+}
+
+fn rank_of(cursor: &str, order: Order) -> Result<Rank, Problem> {
+    let numbers: Vec<u64> = cursor.split('.').map(cursor::number).collect::<Result<_, _>>()?;
+    match numbers[..] {
+        [score, sent_at_ms, room, seq] if (score == 0) == (order == Order::Newest) => {
+            let id = (RoomId(room), Seq(seq));
+            Ok(Rank { score, sent_at_ms, id })
+        }
+        _ => Err(Problem::bad_request("the cursor is not one of this list")),
+    }
+}
+
+fn shown(hit: Hit<Vec<Part>>) -> wire::SearchResult {
+    let part = |Part { text, is_match }| wire::ExcerptPart { text, is_match };
+    wire::SearchResult {
+        room: hit.message.room.clone(),
+        message: message::message(hit.message),
+        excerpt: hit.found.into_iter().map(part).collect(),
+    }
+}

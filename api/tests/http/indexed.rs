@@ -1,0 +1,79 @@
+//! The search index of the node in memory: a real one, in a temporary folder.
+
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+
+use quorate_search::{Options, Running, Search, Source};
+use quorate_state_machine::{Memory, View};
+use tempfile::TempDir;
+
+pub(crate) struct Indexed {
+    running: Running,
+    followed: Followed,
+    folder: TempDir,
+}
+
+#[derive(Clone)]
+struct Followed {
+    state: Arc<Mutex<Memory>>,
+    steps: Arc<AtomicU64>,
+    reads: Arc<AtomicU64>,
+    panics: Arc<AtomicBool>,
+}
+
+impl Indexed {
+    pub(crate) fn new(state: Arc<Mutex<Memory>>, steps: u64, change: impl FnOnce(&mut Options)) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let mut options = Options::new(folder.path().join("search"), "store".to_owned());
+        change(&mut options);
+        let followed = Followed {
+            state,
+            steps: Arc::new(steps.into()),
+            panics: Arc::default(),
+            reads: Arc::default(),
+        };
+        let running = Running::start(options, followed.clone()).unwrap();
+        Self {
+            running,
+            followed,
+            folder,
+        }
+    }
+
+    pub(crate) fn search(&self) -> Search {
+        self.running.search()
+    }
+
+    pub(crate) fn dir(&self) -> PathBuf {
+        self.folder.path().join("search")
+    }
+
+    /// The disk has room for so many more steps or merges.
+    pub(crate) fn allow(&self, steps: u64) {
+        self.followed.steps.store(steps, Ordering::Relaxed);
+    }
+
+    pub(crate) fn reads(&self) -> u64 {
+        self.followed.reads.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn panic_once(&self) {
+        self.followed.panics.store(true, Ordering::Relaxed);
+    }
+}
+
+impl Source for Followed {
+    fn read(&self, look: &mut dyn FnMut(&dyn View)) {
+        assert!(!self.panics.swap(false, Ordering::Relaxed), "on purpose");
+        look(&*self.state.lock().unwrap());
+        self.reads.fetch_add(1, Ordering::Relaxed);
+    }
+
+    fn has_room_for(&self, _bytes: u64) -> bool {
+        let take = |steps: u64| steps.checked_sub(1);
+        self.steps
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, take)
+            .is_ok()
+    }
+}

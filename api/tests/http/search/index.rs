@@ -1,0 +1,227 @@
+//! The index follows the state, says when it lacks something, and mends itself.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::{Duration, Instant};
+
+use quorate_api::Replica;
+use quorate_search::{Order, Request, Wanted};
+use quorate_state_machine::search::Scope;
+use quorate_state_machine::{NewLife, Revision, RoomId, TrimJournal, TrimRoom, UserId};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use serde_json::json;
+
+use super::{NOTHING, ask, change, found, marked, say_all, until};
+use crate::caller::Node;
+
+const ANY: u64 = u64::MAX;
+
+#[tokio::test]
+async fn what_is_gone_is_not_found_even_before_the_index_knows() {
+    let node = Node::furnished().await;
+    // Only searches make it catch up.
+    let index = node.replica.index(ANY, |options| options.behind_max = Duration::MAX);
+    node.say("hall", &["tea forgotten", "tea edited", "tea redacted", "tea kept"])
+        .await;
+    node.say("den", &["tea deleted"]).await;
+    assert_eq!(found(&node, "root", "tea").await.len(), 5);
+
+    index.allow(0);
+    change(&node, "PATCH", "rooms/hall/messages/2", json!({"text": "coffee"})).await;
+    change(&node, "DELETE", "rooms/hall/messages/3", json!({})).await;
+    change(&node, "DELETE", "rooms/den", json!({})).await;
+    change(&node, "PATCH", "rooms/hall", json!({"retention": {"messages": 3}})).await;
+    node.replica.apply_at_once([TrimRoom { room: RoomId(1) }.into()]);
+    let stale = ask(&node, "root", "tea&limit=1").await;
+    assert_eq!(marked(&stale), ["[tea] kept"]);
+    assert!(stale["complete"] == false && stale["next_cursor"].is_null(), "{stale}");
+
+    index.allow(ANY);
+    assert_eq!(found(&node, "root", "coffee").await, ["[coffee]"]);
+    let status = index.search().status();
+    assert_eq!((status.messages, status.failures), (2, 0));
+}
+
+#[tokio::test]
+async fn while_it_is_built_it_says_so_and_misses_no_change() {
+    let node = Node::furnished().await;
+    say_all(&node, "hall", (1..=4).map(|n| format!("tea {n}"))).await;
+    say_all(&node, "den", (5..=8).map(|n| format!("tea {n}"))).await;
+    let index = node.replica.index(1, |options| options.step_messages = 5);
+    until(async || index.search().status().messages == 5).await;
+    let half = ask(&node, "root", "tea").await;
+    assert_eq!((marked(&half).len(), &half["complete"]), (5, &json!(false)));
+
+    // On both sides of where it stands, and more than one step takes.
+    for room in ["hall", "den"] {
+        change(
+            &node,
+            "PATCH",
+            &format!("rooms/{room}/messages/2"),
+            json!({"text": "coffee"}),
+        )
+        .await;
+        node.say(room, &["tea", "tea", "tea"]).await;
+    }
+    index.allow(ANY);
+    assert_eq!(found(&node, "root", "tea").await.len(), 12);
+    assert_eq!(found(&node, "root", "coffee").await.len(), 2);
+    assert_eq!(index.search().status().messages, 14);
+}
+
+#[tokio::test]
+async fn building_waits_for_a_state_that_a_crash_has_set_back() {
+    let node = Node::furnished().await;
+    node.say("hall", &["tea", "tea"]).await;
+    let older = node.replica.state();
+    node.say("hall", &["tea"]).await;
+    let newer = node.replica.state();
+    let index = node.replica.index(1, |options| options.step_messages = 1);
+    until(async || index.search().status().messages == 1).await;
+    let looks = async |more| {
+        let enough = index.reads() + more;
+        until(async || {
+            ask(&node, "root", "tea").await;
+            index.reads() >= enough
+        })
+        .await;
+    };
+    node.replica.set_state(&older);
+    looks(2).await;
+    index.allow(ANY);
+    looks(6).await;
+    node.replica.set_state(&newer);
+    assert_eq!(found(&node, "root", "tea").await.len(), 3);
+}
+
+#[tokio::test]
+async fn it_stays_exact_through_many_commits_and_merges() {
+    let node = Node::furnished().await;
+    let index = node.replica.index(ANY, |options| {
+        (options.step_messages, options.scrub_every) = (3, Duration::ZERO)
+    });
+    let mut dice = StdRng::seed_from_u64(1);
+    let (mut said, mut last) = (BTreeMap::new(), 0);
+    for round in 0..400 {
+        let word = ["red", "green", "blue"][dice.random_range(0..3)];
+        let (text, seq) = (format!("{word} {round}"), last - dice.random_range(0..20));
+        let path = format!("rooms/hall/messages/{seq}");
+        if !said.contains_key(&seq) || dice.random_bool(0.4) {
+            node.say("hall", &[&text]).await;
+            last += 1;
+            said.insert(last, text);
+        } else if dice.random_bool(0.7) {
+            change(&node, "PATCH", &path, json!({ "text": text })).await;
+            said.insert(seq, text);
+        } else {
+            change(&node, "DELETE", &path, json!({})).await;
+            said.remove(&seq);
+        }
+        if round % 20 == 19 {
+            let rests = said.values().rev().filter_map(|text| text.strip_prefix(word));
+            let expected: Vec<String> = rests.map(|rest| format!("[{word}]{rest}")).collect();
+            assert_eq!(found(&node, "root", &format!("{word}&limit=500")).await, expected);
+            let status = index.search().status();
+            assert_eq!((status.messages, status.failures), (said.len() as u64, 0));
+        }
+    }
+    // Six files to a segment, of which there were over a hundred.
+    until(async || fs::read_dir(index.dir()).unwrap().count() < 100).await;
+}
+
+#[tokio::test]
+async fn redacted_words_leave_the_disk_though_nobody_searches() {
+    let node = Node::furnished().await;
+    node.say("hall", &["пароль", "tea"]).await;
+    let index = node.replica.index(ANY, |options| {
+        (options.behind_max, options.scrub_every) = Default::default()
+    });
+    // The dictionary has a word backwards, with a byte of its own after each that is not common in English.
+    let word: Vec<u8> = "арол".bytes().rev().collect();
+    let is_on_disk = || {
+        let mut files = fs::read_dir(index.dir()).into_iter().flatten().flatten();
+        files.any(|file| {
+            let bytes = fs::read(file.path()).unwrap_or_default();
+            bytes.windows(2 * word.len()).any(|run| run.iter().step_by(2).eq(&word))
+        })
+    };
+    until(async || is_on_disk()).await;
+    change(&node, "DELETE", "rooms/hall/messages/1", json!({})).await;
+    until(async || !is_on_disk()).await;
+    assert_eq!(found(&node, "root", "tea").await, ["[tea]"]);
+    assert_eq!(index.search().status().failures, 0);
+}
+
+#[tokio::test]
+async fn it_is_built_again_when_it_cannot_go_on() {
+    for mishap in ["journal", "epoch", "panic", "removed", "flipped", "cut"] {
+        let node = Node::furnished().await;
+        say_all(
+            &node,
+            "hall",
+            (0..1000).map(|n| format!("{n} a{} b{}", n * n, n * n * n)),
+        )
+        .await;
+        let index = node.replica.index(ANY, |_| ());
+        assert_eq!(found(&node, "root", "tea").await, NOTHING);
+        index.allow(0);
+        node.say("hall", &["tea", "tea", "tea"]).await;
+        let mut files = fs::read_dir(index.dir()).unwrap().map(|file| file.unwrap().path());
+        let file = files.find(|file| file.extension() == Some("idx".as_ref())).unwrap();
+        let mut bytes = fs::read(&file).unwrap();
+        match mishap {
+            "journal" => {
+                let through = Revision(u64::MAX);
+                node.replica.apply_at_once([TrimJournal { through }.into()]);
+            }
+            "epoch" => node.replica.begin(NewLife::at(1 << 50)),
+            "panic" => index.panic_once(),
+            "removed" => fs::remove_dir_all(index.dir()).unwrap(),
+            "flipped" => {
+                bytes[500] ^= 1;
+                fs::write(file, bytes).unwrap();
+            }
+            _ => fs::write(file, &bytes[..10]).unwrap(),
+        }
+        index.allow(ANY);
+        assert_eq!(found(&node, "root", "tea").await.len(), 3, "{mishap}");
+        assert_eq!(found(&node, "root", "a49").await, ["7 [a49] b343"], "{mishap}");
+        let status = index.search().status();
+        assert!(status.messages == 1003 && status.failures > 0, "{mishap}: {status:?}");
+    }
+}
+
+#[tokio::test]
+async fn too_many_searches_of_one_caller_are_refused() {
+    let node = Node::furnished().await;
+    assert_eq!(found(&node, "root", "tea").await, NOTHING);
+    let search = node.replica.search().unwrap();
+    // They all wait for a change that does not come.
+    let mut position = node.replica.status().position;
+    position.revision.0 += 1;
+    let request = Request {
+        wanted: Wanted::parse("tea"),
+        scope: Scope {
+            caller: UserId::ROOT,
+            rooms: None,
+            sender: None,
+        },
+        sent_at_ms: 0..u64::MAX,
+        order: Order::Best,
+        below: None,
+        limit: 1,
+    };
+    let deadline = Instant::now() + Duration::from_secs(60);
+    let mut waiting = Vec::new();
+    for _ in 0..32 {
+        let mut one = Box::pin(search.suggest(request.clone(), position, deadline));
+        assert!(futures::poll!(&mut one).is_pending());
+        waiting.push(one);
+    }
+    node.get("/v1/search?q=tea").await.problem(429, "overloaded");
+    assert_eq!(found(&node, "ann", "tea").await, NOTHING);
+    let late = waiting.pop().unwrap();
+    assert!(!late.await.unwrap().complete);
+    assert_eq!(found(&node, "root", "tea").await, NOTHING);
+}

@@ -1,0 +1,87 @@
+//! `quorate search WORDS`: messages by what they say.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use quorate_client::Client;
+use quorate_client::wire::{SearchOrder, SearchPage, SearchQuery, SearchResult};
+
+use super::exit::Failure;
+use super::history::time;
+use super::lists;
+use super::output::{Output, visible, visible_name};
+
+const EXAMPLES: &str = "Examples:
+  quorate search green tea --as ada          both words, in the rooms that ada is a member of
+  quorate search '\"green tea\"' --room lobby  the two words side by side
+  quorate search 龙井 --sender bob --after 2026-01-01T00:00:00Z --order newest
+  quorate history lobby --around 17          what was said around a result";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Search {
+    /// Whole words that a message must all have, in any case and with any accents
+    #[arg(required = true)]
+    words: Vec<String>,
+    /// Only this room [default: your rooms; for root, all]
+    #[arg(long)]
+    room: Option<String>,
+    /// Only messages of this user
+    #[arg(long, value_name = "USER")]
+    sender: Option<String>,
+    /// Only messages sent before this time (RFC 3339)
+    #[arg(long, value_name = "TIME")]
+    before: Option<String>,
+    /// Only messages sent at this time or later
+    #[arg(long, value_name = "TIME")]
+    after: Option<String>,
+    /// Which come first
+    #[arg(long, value_enum, default_value_t = Order::Best)]
+    order: Order,
+    /// At most so many
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
+    limit: u32,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Order {
+    Best,
+    Newest,
+}
+
+impl Search {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let mut query = SearchQuery::new(self.words.join(" "));
+        (query.room, query.sender) = (self.room, self.sender);
+        (query.before, query.after) = (self.before, self.after);
+        query.order = match self.order {
+            Order::Best => SearchOrder::Best,
+            Order::Newest => SearchOrder::Newest,
+        };
+        let complete = AtomicBool::new(true);
+        let page = async |limit, cursor: Option<String>| {
+            let page = client.search(&query, limit, cursor.as_deref()).await?;
+            complete.fetch_and(page.complete, Ordering::Relaxed);
+            Ok((page.results, page.next_cursor))
+        };
+        let found = SearchPage {
+            results: lists::all(Some(self.limit), page).await?,
+            complete: complete.into_inner(),
+            next_cursor: None,
+        };
+        output.value(&found, || found.results.iter().map(line).collect::<Vec<_>>().join("\n"))?;
+        if !found.complete {
+            eprintln!("quorate: results may be missing: the node's search index is not up to date; try again later");
+        }
+        Ok(())
+    }
+}
+
+fn line(SearchResult { room, message, excerpt }: &SearchResult) -> String {
+    let text: String = excerpt.iter().map(|part| visible(&part.text)).collect();
+    let (room, sender) = (visible_name(room), visible_name(&message.sender));
+    format!(
+        "{room} {:>6}  {}  <{sender}> {text}",
+        message.seq,
+        time(&message.sent_at)
+    )
+}

@@ -1,0 +1,97 @@
+//! The node's search index: what it follows, and its metrics.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use prometheus::{IntCounter, IntGauge, Registry};
+use quorate_search::{Options, Running, Search, Source};
+use quorate_state_machine::View;
+use quorate_storage::aside;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::StateStore;
+
+use crate::config::Config;
+use crate::metrics::Metrics;
+use crate::node::NodeCore;
+
+const MEASURE_EVERY: Duration = Duration::from_secs(1);
+
+/// None: this node is not to search.
+pub(crate) fn start<S: StateStore>(
+    config: &Config,
+    core: &Arc<NodeCore<S>>,
+    node_dir: &NodeDir,
+    registry: &Registry,
+    metrics: &Metrics,
+) -> anyhow::Result<Option<Running>> {
+    let dir = node_dir.search_dir();
+    if !config.search {
+        // An index that nobody follows would keep the words of redacted messages.
+        if let Err(error) = aside(|| std::fs::remove_dir_all(&dir))
+            && error.kind() != ErrorKind::NotFound
+        {
+            tracing::warn!(%error, dir = %dir.display(), "failed to remove the search index");
+        }
+        return Ok(None);
+    }
+    // A store belongs to one cluster for good, so its id stands for both.
+    let mut options = Options::new(dir, node_dir.identity().store_id);
+    // An index that falls behind the journal's start must be built again.
+    options.behind_max = options
+        .behind_max
+        .min(Duration::from_secs(config.journal_age_max_s) / 4);
+    options.behind_changes_max = options.behind_changes_max.min(config.journal_changes_max / 4);
+    let running = Running::start(options, Followed(core.clone())).context("failed to start a thread")?;
+    core.search.get_or_init(|| running.search());
+    measure(running.search(), registry, metrics).context("failed to set up metrics")?;
+    Ok(Some(running))
+}
+
+struct Followed<S: StateStore>(Arc<NodeCore<S>>);
+
+impl<S: StateStore> Source for Followed<S> {
+    fn read(&self, look: &mut dyn FnMut(&dyn View)) {
+        self.0.state.read_once(look);
+    }
+
+    fn has_room_for(&self, bytes: u64) -> bool {
+        self.0.disk.has_room_for(bytes)
+    }
+}
+
+fn measure(search: Search, registry: &Registry, metrics: &Metrics) -> prometheus::Result<()> {
+    let gauge = |name: &str, help: &str| {
+        let gauge = IntGauge::new(name, help)?;
+        registry.register(Box::new(gauge.clone())).map(|()| gauge)
+    };
+    let built = gauge("quorate_search_built", "1 if the search index is built and open.")?;
+    let messages = gauge("quorate_search_messages", "Messages in the search index.")?;
+    let behind = gauge(
+        "quorate_search_behind_changes",
+        "Changes that the search index has not seen yet.",
+    )?;
+    let failures = IntCounter::new(
+        "quorate_search_failures_total",
+        "Times that the search index was closed or thrown away.",
+    )?;
+    registry.register(Box::new(failures.clone()))?;
+    let disk = metrics.disk_bytes.with_label_values(&["search"]);
+    tokio::spawn(async move {
+        loop {
+            let status = search.status();
+            for (gauge, value) in [
+                (&messages, status.messages),
+                (&behind, status.behind_changes),
+                (&disk, status.disk_bytes),
+                (&built, u64::from(status.is_built)),
+            ] {
+                gauge.set(i64::try_from(value).unwrap_or(i64::MAX));
+            }
+            failures.inc_by(status.failures.saturating_sub(failures.get()));
+            tokio::time::sleep(MEASURE_EVERY).await;
+        }
+    });
+    Ok(())
+}

@@ -1,0 +1,268 @@
+//! The folder of the index, as tantivy sees it. Its files are those of `blocks`: checked, never mapped, never synced.
+
+use std::io::{self, BufWriter, Write};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::{fmt, fs};
+
+use nix::errno::Errno;
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
+use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
+use tantivy::directory::{
+    AntiCallToken, DirectoryLock, FileHandle, Lock, MmapDirectory, OwnedBytes, TerminatingWrite, WatchCallback,
+    WatchHandle, WritePtr,
+};
+use tantivy::{Directory, HasLen};
+
+use crate::blocks::{BlockReader, BlockWriter};
+
+/// tantivy's list of the files that it may remove, which it writes anew for each new file. Here they all are its own,
+/// so the folder itself is the list.
+const OWN_FILES: &str = ".managed.json";
+/// Dictionaries and columns, which each search reads whole.
+const CACHED: [&str; 3] = ["term", "fast", "fieldnorm"];
+/// What does not fit is read again.
+const CACHE_BYTES_MAX: u64 = 128 << 20;
+/// So few that the cache is not split into parts, each too small for a column.
+const CACHE_ITEMS: usize = 32;
+/// Up to this size an open file remembers what it has read last: a merge reads it in order, a few bytes at a time.
+const SMALL_BYTES: usize = 8 << 10;
+
+#[derive(Clone)]
+pub(crate) struct Folder(Arc<Inner>);
+
+struct Inner {
+    dir: PathBuf,
+    /// Only to lock, find and remove files.
+    plain: MmapDirectory,
+    cache: Cache<Piece, OwnedBytes, ByLength>,
+    is_closed: AtomicBool,
+    was_starved: AtomicBool,
+}
+
+type Piece = (PathBuf, Range<usize>);
+
+#[derive(Clone)]
+struct ByLength;
+
+impl Weighter<Piece, OwnedBytes> for ByLength {
+    fn weight(&self, _: &Piece, bytes: &OwnedBytes) -> u64 {
+        (bytes.len() + SMALL_BYTES) as u64
+    }
+}
+
+impl Folder {
+    pub(crate) fn open(dir: &Path) -> tantivy::Result<Self> {
+        // Not its parents: a data directory that is gone must stay gone.
+        if !dir.is_dir() {
+            fs::create_dir(dir)?;
+        }
+        Ok(Self(Arc::new(Inner {
+            dir: dir.to_owned(),
+            plain: MmapDirectory::open(dir)?,
+            cache: Cache::with_weighter(CACHE_ITEMS, CACHE_BYTES_MAX, ByLength),
+            is_closed: AtomicBool::new(false),
+            was_starved: AtomicBool::new(false),
+        })))
+    }
+
+    /// Reads and writes fail from now on. That ends merges, and keeps them out of the next index in this place.
+    pub(crate) fn close(&self) {
+        self.0.is_closed.store(true, Ordering::Relaxed);
+    }
+
+    /// Something has failed for want of space, memory or descriptors, which says nothing against what is stored.
+    pub(crate) fn was_starved(&self) -> bool {
+        self.0.was_starved.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn empty_cache(&self) {
+        self.0.cache.clear();
+    }
+
+    pub(crate) fn bytes(&self) -> u64 {
+        // A file may go while it is looked at.
+        let files = fs::read_dir(&self.0.dir).into_iter().flatten().flatten();
+        files
+            .filter_map(|file| file.metadata().ok())
+            .map(|file| file.len())
+            .sum()
+    }
+
+    fn attempt<T>(&self, work: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+        if self.0.is_closed.load(Ordering::Relaxed) {
+            return Err(io::Error::other("the index is closed"));
+        }
+        work().inspect_err(|error| self.note(error))
+    }
+
+    fn note(&self, error: &io::Error) {
+        use Errno::{EDQUOT, EMFILE, ENFILE, ENOMEM, ENOSPC};
+        if let Some(ENOSPC | EDQUOT | EMFILE | ENFILE | ENOMEM) = error.raw_os_error().map(Errno::from_raw) {
+            self.0.was_starved.store(true, Ordering::Relaxed);
+        }
+    }
+
+    fn own_files(&self) -> io::Result<Vec<u8>> {
+        let mut names = Vec::new();
+        for file in fs::read_dir(&self.0.dir)? {
+            names.extend(
+                file?
+                    .file_name()
+                    .into_string()
+                    .ok()
+                    .filter(|name| !name.starts_with('.')),
+            );
+        }
+        Ok(serde_json::to_vec(&names)?)
+    }
+}
+
+impl fmt::Debug for Folder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.dir.fmt(f)
+    }
+}
+
+impl Directory for Folder {
+    fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
+        let file = self.attempt(|| BlockReader::open(&self.0.dir.join(path)));
+        Ok(Arc::new(Reading {
+            // Also if it is missing: tantivy would do without some files.
+            file: file.map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()))?,
+            folder: self.clone(),
+            path: path.to_owned(),
+            last: Mutex::new((0, OwnedBytes::empty())),
+        }))
+    }
+
+    fn delete(&self, path: &Path) -> Result<(), DeleteError> {
+        match self.0.is_closed.load(Ordering::Relaxed) {
+            true => Ok(()),
+            false => self.0.plain.delete(path),
+        }
+    }
+
+    fn exists(&self, path: &Path) -> Result<bool, OpenReadError> {
+        self.0.plain.exists(path)
+    }
+
+    fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
+        let file = self.attempt(|| BlockWriter::create(&self.0.dir.join(path)));
+        Ok(BufWriter::new(Box::new(Writing {
+            file: file.map_err(|error| OpenWriteError::wrap_io_error(error, path.to_owned()))?,
+            folder: self.clone(),
+        })))
+    }
+
+    fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
+        let read = self.attempt(|| {
+            if path == Path::new(OWN_FILES) {
+                return self.own_files();
+            }
+            let file = BlockReader::open(&self.0.dir.join(path))?;
+            Ok(file.read_around(0..file.bytes)?.1)
+        });
+        read.map_err(|error| unread(error, path))
+    }
+
+    fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
+        if path == Path::new(OWN_FILES) {
+            return Ok(());
+        }
+        self.attempt(|| {
+            let path = self.0.dir.join(path);
+            let new = path.with_extension("new");
+            let mut file = BlockWriter::create(&new)?;
+            file.append(data)?;
+            file.finish()?;
+            fs::rename(new, path)
+        })
+    }
+
+    fn sync_directory(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn acquire_lock(&self, lock: &Lock) -> Result<DirectoryLock, LockError> {
+        self.0.plain.acquire_lock(lock).inspect_err(|error| {
+            if let LockError::IoError(error) = error {
+                self.note(error);
+            }
+        })
+    }
+
+    fn watch(&self, _: WatchCallback) -> tantivy::Result<WatchHandle> {
+        Ok(WatchHandle::empty())
+    }
+}
+
+fn unread(error: io::Error, path: &Path) -> OpenReadError {
+    match error.kind() {
+        io::ErrorKind::NotFound => OpenReadError::FileDoesNotExist(path.to_owned()),
+        _ => OpenReadError::wrap_io_error(error, path.to_owned()),
+    }
+}
+
+#[derive(Debug)]
+struct Reading {
+    file: BlockReader,
+    folder: Folder,
+    path: PathBuf,
+    /// The blocks of the last small read, and where they begin. Held for one such read.
+    last: Mutex<(usize, OwnedBytes)>,
+}
+
+impl HasLen for Reading {
+    fn len(&self) -> usize {
+        self.file.bytes
+    }
+}
+
+impl FileHandle for Reading {
+    fn read_bytes(&self, range: Range<usize>) -> io::Result<OwnedBytes> {
+        let read = || {
+            let blocks = self.folder.attempt(|| self.file.read_around(range.clone()));
+            blocks.map(|(from, bytes)| (from, OwnedBytes::new(bytes)))
+        };
+        let cut = |(from, bytes): (usize, OwnedBytes)| bytes.slice(range.start - from..range.end - from);
+        if range.len() <= SMALL_BYTES {
+            let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+            if range.start < last.0 || range.end > last.0 + last.1.len() {
+                *last = read()?;
+            }
+            Ok(cut(last.clone()))
+        } else if CACHED.iter().any(|end| self.path.extension() == Some(end.as_ref())) {
+            let piece = (self.path.clone(), range.clone());
+            self.folder.0.cache.get_or_insert_with(&piece, || read().map(cut))
+        } else {
+            read().map(cut)
+        }
+    }
+}
+
+struct Writing {
+    file: BlockWriter,
+    folder: Folder,
+}
+
+impl Write for Writing {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.folder.attempt(|| self.file.append(bytes))?;
+        Ok(bytes.len())
+    }
+
+    /// Nobody reads a file before it is finished.
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+impl TerminatingWrite for Writing {
+    fn terminate_ref(&mut self, _: AntiCallToken) -> io::Result<()> {
+        self.folder.attempt(|| self.file.finish())
+    }
+}

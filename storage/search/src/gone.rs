@@ -1,0 +1,52 @@
+//! The messages that one step takes out of the index, as one query: thousands cost no more than one of the same room.
+
+use std::collections::BTreeSet;
+
+use quorate_state_machine::{RoomId, Seq};
+use tantivy::query::{BitSetDocSet, ConstScorer, EnableScoring, Explanation, Query, Scorer, Weight};
+use tantivy::schema::IndexRecordOption;
+use tantivy::{BitSet, DocId, DocSet, Score, SegmentReader, TERMINATED, Term};
+
+use crate::index::{COLUMNS, ROOM};
+
+#[derive(Debug, Clone)]
+pub(crate) struct Gone(pub(crate) Vec<GoneOfRoom>);
+
+#[derive(Debug, Clone)]
+pub(crate) struct GoneOfRoom {
+    pub(crate) room: RoomId,
+    pub(crate) below: Seq,
+    pub(crate) seqs: BTreeSet<Seq>,
+}
+
+impl Query for Gone {
+    fn weight(&self, _: EnableScoring<'_>) -> tantivy::Result<Box<dyn Weight>> {
+        Ok(Box::new(self.clone()))
+    }
+}
+
+impl Weight for Gone {
+    fn scorer(&self, segment: &SegmentReader, boost: Score) -> tantivy::Result<Box<dyn Scorer>> {
+        let [_, seqs, ..] = COLUMNS;
+        let (rooms, seqs) = (segment.inverted_index(ROOM)?, segment.fast_fields().u64(seqs)?);
+        let mut found = BitSet::with_max_value(segment.max_doc());
+        for gone in &self.0 {
+            let room = Term::from_field_u64(ROOM, gone.room.0);
+            let Some(mut messages) = rooms.read_postings(&room, IndexRecordOption::Basic)? else {
+                continue;
+            };
+            while messages.doc() != TERMINATED {
+                let seq = seqs.first(messages.doc()).map(Seq);
+                if seq.is_some_and(|seq| seq < gone.below || gone.seqs.contains(&seq)) {
+                    found.insert(messages.doc());
+                }
+                messages.advance();
+            }
+        }
+        Ok(Box::new(ConstScorer::new(BitSetDocSet::from(found), boost)))
+    }
+
+    fn explain(&self, _: &SegmentReader, _: DocId) -> tantivy::Result<Explanation> {
+        Ok(Explanation::new("gone", 1.0))
+    }
+}

@@ -1,0 +1,281 @@
+//! What the node has of its index. All work on files is done by threads that nobody waits for without a bound, so a
+//! disk that hangs holds up neither requests nor the node's end.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use quorate_state_machine::{Epoch, Fatal, Position, Revision, SpaceId, View};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot, watch};
+use tokio::time::timeout_at;
+
+use crate::follower;
+use crate::index::Index;
+use crate::ranking::{Request, Suggested, rank};
+
+/// Searches that read the index at once. Others wait their turn, and then are [`Busy`].
+const AT_WORK_MAX: usize = 2;
+/// Searches at work or waiting. One more is [`Busy`], so that searches do not take the places of all other reads.
+const ADMITTED_MAX: usize = 256;
+/// Callers are spread over so many lanes. Each has one search at work, so that one caller cannot keep out all others.
+const LANES: usize = 64;
+const LANE_ADMITTED_MAX: usize = 32;
+/// For each of: the index catches up, the search gets its turn, the index is read.
+const STAGE_MAX: Duration = Duration::from_secs(2);
+
+/// The node whose messages are indexed.
+pub trait Source: Send + Sync + 'static {
+    /// Shows one snapshot of the state to `look`.
+    fn read(&self, look: &mut dyn FnMut(&dyn View));
+
+    /// Whether the index may take so much more of the disk. If not, it waits.
+    fn has_room_for(&self, bytes: u64) -> bool;
+}
+
+#[derive(Debug, Clone)]
+pub struct Options {
+    /// Belongs to the index alone, which removes whatever else is in it.
+    pub dir: PathBuf,
+    /// Names the store. An index that was made for another one is built again.
+    pub owner: String,
+    pub space: SpaceId,
+    /// While nobody searches, the index catches up after this time or so many changes.
+    pub behind_max: Duration,
+    pub behind_changes_max: u64,
+    /// Messages after which a commit is made. At least 1.
+    pub step_messages: u64,
+    /// How often files are written again that have words of messages which are gone or edited.
+    pub scrub_every: Duration,
+}
+
+impl Options {
+    pub fn new(dir: PathBuf, owner: String) -> Self {
+        Self {
+            dir,
+            owner,
+            space: SpaceId::MAIN,
+            behind_max: Duration::from_secs(10),
+            behind_changes_max: 50_000,
+            step_messages: 100_000,
+            scrub_every: Duration::from_secs(3600),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Status {
+    pub is_built: bool,
+    pub messages: u64,
+    pub disk_bytes: u64,
+    pub behind_changes: u64,
+    /// How often the index was closed or thrown away since the start.
+    pub failures: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("too many searches wait on this node")]
+pub struct Busy;
+
+/// The index follows its source until this is dropped. The drop lets go of the source, and waits for no file.
+pub struct Running(Search);
+
+impl Running {
+    /// Fails only if no thread can be started.
+    pub fn start(options: Options, source: impl Source) -> io::Result<Self> {
+        let (wake, woken) = sync_channel(1);
+        let shared = Arc::new(Shared {
+            options,
+            source: RwLock::new(Some(Box::new(source))),
+            shown: watch::Sender::new(Shown::default()),
+            wanted: AtomicU64::new(0),
+            wake,
+            all: Queue::new(ADMITTED_MAX, AT_WORK_MAX),
+            lanes: std::array::from_fn(|_| Queue::new(LANE_ADMITTED_MAX, 1)),
+        });
+        let running = Self(Search(shared.clone()));
+        let thread = thread::Builder::new().name("search-index".to_owned());
+        thread.spawn(move || follower::run(&shared, &woken))?;
+        Ok(running)
+    }
+
+    pub fn search(&self) -> Search {
+        self.0.clone()
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let shared = &self.0.0;
+        *shared.source.write().unwrap_or_else(PoisonError::into_inner) = None;
+        if let Some(index) = &shared.shown.borrow().index {
+            index.folder.close();
+        }
+        shared.wake();
+    }
+}
+
+#[derive(Clone)]
+pub struct Search(Arc<Shared>);
+
+impl Search {
+    pub fn status(&self) -> Status {
+        self.0.shown.borrow().status
+    }
+
+    /// Has the index catch up with `position`, and asks it. Returns well before the deadline, with what it has by then.
+    pub async fn suggest(&self, request: Request, position: Position, deadline: Instant) -> Result<Suggested, Busy> {
+        let shared = self.0.clone();
+        let (lane, all) = (&self.0.lanes[request.scope.caller.0 as usize % LANES], &self.0.all);
+        let _admitted = (lane.admit()?, all.admit()?);
+        let stage_end = || Instant::now() + STAGE_MAX.min(deadline.saturating_duration_since(Instant::now()) / 2);
+
+        let mut shown = shared.shown.subscribe();
+        if !shown.borrow().reflects(position) {
+            shared.wanted.fetch_max(position.revision.0, Ordering::Relaxed);
+            shared.wake();
+            let caught_up = shown.wait_for(|shown| shown.is_late || shown.reflects(position));
+            drop(timeout_at(stage_end().into(), caught_up).await);
+        }
+        let until = stage_end();
+        let turn = (lane.turn(until).await?, all.turn(until).await?);
+        let shown = shown.borrow().clone();
+        let is_current = shown.reflects(position);
+        let Some(index) = shown.index.filter(|_| shown.at.0 == position.epoch) else {
+            return Ok(Suggested::default());
+        };
+
+        let (until, (answer, answered)) = (stage_end(), oneshot::channel());
+        let work = move || {
+            let _turn = turn;
+            match caught(|| Ok(rank(&index.searcher()?, &request, until)?)) {
+                Ok(suggested) => drop(answer.send(suggested)),
+                Err(failure) => {
+                    index.fault.get_or_init(|| failure.to_string());
+                    shared.wake();
+                }
+            }
+        };
+        thread::Builder::new()
+            .name("search".to_owned())
+            .spawn(work)
+            .map_err(|_| Busy)?;
+        let latest = until + deadline.saturating_duration_since(until) / 2;
+        Ok(match timeout_at(latest.into(), answered).await {
+            Ok(Ok(Suggested { ranks, complete })) => Suggested {
+                ranks,
+                complete: complete && is_current,
+            },
+            _ => Suggested::default(),
+        })
+    }
+}
+
+/// What searches and the follower share.
+pub(crate) struct Shared {
+    pub(crate) options: Options,
+    /// None: stopped. Held for one read of the state, so that none is under way when the process ends.
+    source: RwLock<Option<Box<dyn Source>>>,
+    pub(crate) shown: watch::Sender<Shown>,
+    /// The highest revision that a search has waited for.
+    pub(crate) wanted: AtomicU64,
+    wake: SyncSender<()>,
+    all: Queue,
+    lanes: [Queue; LANES],
+}
+
+struct Queue {
+    admitted: Semaphore,
+    at_work: Arc<Semaphore>,
+}
+
+impl Queue {
+    fn new(admitted: usize, at_work: usize) -> Self {
+        Self {
+            admitted: Semaphore::new(admitted),
+            at_work: Arc::new(Semaphore::new(at_work)),
+        }
+    }
+
+    fn admit(&self) -> Result<SemaphorePermit<'_>, Busy> {
+        self.admitted.try_acquire().map_err(|_| Busy)
+    }
+
+    async fn turn(&self, until: Instant) -> Result<OwnedSemaphorePermit, Busy> {
+        let turn = timeout_at(until.into(), self.at_work.clone().acquire_owned()).await;
+        turn.ok().and_then(Result::ok).ok_or(Busy)
+    }
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct Shown {
+    pub(crate) index: Option<Arc<Index>>,
+    pub(crate) at: (Epoch, Revision),
+    /// It will not catch up in a moment, so nobody waits for it.
+    pub(crate) is_late: bool,
+    pub(crate) status: Status,
+}
+
+impl Shown {
+    fn reflects(&self, position: Position) -> bool {
+        self.status.is_built && self.at.0 == position.epoch && self.at.1 >= position.revision
+    }
+}
+
+impl Shared {
+    pub(crate) fn read<T>(&self, mut look: impl FnMut(&dyn View) -> Result<T, Fatal>) -> Result<T, Failure> {
+        let mut seen = Err(Failure::Stopped);
+        if let Some(source) = &*self.source() {
+            source.read(&mut |view| seen = look(view).map_err(Failure::State));
+        }
+        seen
+    }
+
+    pub(crate) fn has_room_for(&self, bytes: u64) -> bool {
+        self.source().as_ref().is_some_and(|source| source.has_room_for(bytes))
+    }
+
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.source().is_none()
+    }
+
+    fn source(&self) -> RwLockReadGuard<'_, Option<Box<dyn Source>>> {
+        self.source.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn wake(&self) {
+        // If the channel is full, the follower is about to wake anyway.
+        let _ = self.wake.try_send(());
+    }
+}
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Failure {
+    #[error("the node stops")]
+    Stopped,
+    #[error("failed to read the state: {0}")]
+    State(Fatal),
+    #[error("failed to start a thread")]
+    NoThread,
+    /// The index itself is at fault.
+    #[error("{0}")]
+    Unusable(String),
+}
+
+impl From<tantivy::TantivyError> for Failure {
+    fn from(error: tantivy::TantivyError) -> Self {
+        match error {
+            tantivy::TantivyError::SystemError(why) if why.starts_with("Failed to spawn") => Self::NoThread,
+            tantivy::TantivyError::IoError(why) if why.kind() == io::ErrorKind::WouldBlock => Self::NoThread,
+            other => Self::Unusable(other.to_string()),
+        }
+    }
+}
+
+/// The index is thrown away after a panic, so nobody sees what was left half done.
+pub(crate) fn caught<T>(work: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| Err(Failure::Unusable("a thread panicked".to_owned())))
+}

@@ -1,0 +1,132 @@
+//! An open index: what it holds of a message, and what searches read it with.
+
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, Instant};
+
+use quorate_state_machine::search::Text;
+use tantivy::schema::{FAST, Field, IndexRecordOption, NumericOptions, Schema, TextFieldIndexing, TextOptions};
+use tantivy::{IndexSettings, ReloadPolicy, Searcher, TantivyDocument};
+
+use crate::folder::Folder;
+use crate::words::Splitter;
+
+pub(crate) const WORDS: Field = Field::from_field_id(0);
+pub(crate) const ROOM: Field = Field::from_field_id(1);
+/// The numbers of a message, which follow its words. There is no term for its id: a new term for each message is dear.
+pub(crate) const COLUMNS: [&str; 4] = ["room", "seq", "sender", "sent_at_ms"];
+const SPLITTER: &str = "words";
+/// So long after the last search, its memory is given back.
+const READER_KEPT: Duration = Duration::from_secs(30);
+
+pub(crate) struct Index {
+    pub(crate) inner: tantivy::Index,
+    pub(crate) folder: Folder,
+    /// What a search has found wrong with it, for the follower.
+    pub(crate) fault: OnceLock<String>,
+    /// Held while a searcher is opened, so that none is kept that is older than the last commit.
+    reader: Mutex<Reader>,
+}
+
+#[derive(Default)]
+struct Reader {
+    searcher: Option<Searcher>,
+    used: Option<Instant>,
+}
+
+impl Index {
+    pub(crate) fn open(folder: Folder) -> tantivy::Result<Self> {
+        let settings = IndexSettings {
+            docstore_compress_dedicated_thread: false,
+            ..IndexSettings::default()
+        };
+        let builder = tantivy::Index::builder().schema(schema()).settings(settings);
+        let inner = builder.open_or_create(folder.clone())?;
+        inner.tokenizers().register(SPLITTER, Splitter::default());
+        let index = Self {
+            inner,
+            folder,
+            fault: OnceLock::new(),
+            reader: Mutex::default(),
+        };
+        index.remove_unused()?;
+        // Finds files that are missing or cut, as after a loss of power.
+        index.open_searcher()?;
+        Ok(index)
+    }
+
+    /// Shows the last commit.
+    pub(crate) fn searcher(&self) -> tantivy::Result<Searcher> {
+        let mut reader = self.reader();
+        reader.used = Some(Instant::now());
+        match &reader.searcher {
+            Some(searcher) => Ok(searcher.clone()),
+            None => Ok(reader.searcher.insert(self.open_searcher()?).clone()),
+        }
+    }
+
+    /// After a commit or a merge.
+    pub(crate) fn drop_searcher(&self) {
+        self.reader().searcher = None;
+    }
+
+    pub(crate) fn rest_if_unused(&self) {
+        let mut reader = self.reader();
+        if reader.used.is_none_or(|used| used.elapsed() >= READER_KEPT) {
+            reader.searcher = None;
+            self.folder.empty_cache();
+        }
+    }
+
+    /// Removes the files that the last commit does not name. Only while nothing is written.
+    pub(crate) fn remove_unused(&self) -> tantivy::Result<()> {
+        let mut used = self.inner.load_metas()?.list_segment_files();
+        used.insert("meta.json".into());
+        self.inner.directory().clone().garbage_collect(|| used).map(drop)
+    }
+
+    fn open_searcher(&self) -> tantivy::Result<Searcher> {
+        let builder = self.inner.reader_builder().reload_policy(ReloadPolicy::Manual);
+        Ok(builder.try_into()?.searcher())
+    }
+
+    fn reader(&self) -> MutexGuard<'_, Reader> {
+        self.reader.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn schema() -> Schema {
+    let words = TextFieldIndexing::default()
+        .set_tokenizer(SPLITTER)
+        .set_index_option(IndexRecordOption::WithFreqsAndPositions);
+    let [room, others @ ..] = COLUMNS;
+    let mut schema = Schema::builder();
+    schema.add_text_field("words", TextOptions::default().set_indexing_options(words));
+    schema.add_u64_field(room, NumericOptions::default().set_fast().set_indexed());
+    for column in others {
+        schema.add_u64_field(column, FAST);
+    }
+    schema.build()
+}
+
+/// Messages on their way into the index.
+#[derive(Default)]
+pub(crate) struct Batch {
+    pub(crate) documents: Vec<TantivyDocument>,
+    pub(crate) bytes: usize,
+}
+
+impl Batch {
+    pub(crate) fn add(&mut self, message: Text<'_>) {
+        let Some(text) = message.text else { return };
+        let (room, seq) = message.id;
+        let numbers = [room.0, seq.0, message.sender.0, message.sent_at_ms];
+        let bytes = size_of::<u32>() + text.len() + size_of_val(&numbers);
+        let mut document = TantivyDocument::with_capacity(bytes);
+        document.add_text(WORDS, text);
+        for (field, number) in (ROOM.field_id()..).zip(numbers) {
+            document.add_u64(Field::from_field_id(field), number);
+        }
+        self.documents.push(document);
+        self.bytes += bytes;
+    }
+}

@@ -1,0 +1,172 @@
+//! Which messages the index suggests, and in which order.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::ops::Range;
+use std::time::Instant;
+
+use quorate_state_machine::search::{MessageId, Scope};
+use quorate_state_machine::{RoomId, Seq};
+use tantivy::query::{Bm25StatisticsProvider, EnableScoring, PhraseQuery, Query, Scorer, TermQuery, Weight};
+use tantivy::schema::{Field, IndexRecordOption};
+use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
+
+use crate::index::{COLUMNS, WORDS};
+use crate::wanted::Wanted;
+
+/// Each takes memory and time. Further words of a query are only looked for in the texts of what is suggested.
+const WORDS_LOOKED_UP_MAX: usize = 32;
+/// The clock is read once in so many matches.
+const CLOCK_EVERY: u32 = 1024;
+
+#[derive(Debug, Clone)]
+pub struct Request {
+    pub wanted: Wanted,
+    pub scope: Scope,
+    pub sent_at_ms: Range<u64>,
+    pub order: Order,
+    /// Where the page before has ended.
+    pub below: Option<Rank>,
+    pub limit: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Order {
+    Best,
+    Newest,
+}
+
+/// The highest comes first. It depends on the message and the query alone, so it is the same on every node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Rank {
+    /// 0 with [`Order::Newest`], and only then.
+    pub score: u64,
+    pub sent_at_ms: u64,
+    pub id: MessageId,
+}
+
+#[derive(Debug, Default)]
+pub struct Suggested {
+    pub ranks: Vec<Rank>,
+    /// False: the index lacks messages, or the time was up.
+    pub complete: bool,
+}
+
+pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> tantivy::Result<Suggested> {
+    let weights = weights(searcher, request)?;
+    let (mut best, mut complete) = (BinaryHeap::new(), true);
+    // Small segments are mostly new, so what comes after them seldom displaces anything.
+    for segment in searcher.segment_readers().iter().rev() {
+        complete = complete && Instant::now() < until && collect(segment, &weights, request, until, &mut best)?;
+    }
+    let ranks = best.into_sorted_vec().into_iter().map(|Reverse(rank)| rank).collect();
+    Ok(Suggested { ranks, complete })
+}
+
+/// One for each phrase.
+fn weights(searcher: &Searcher, request: &Request) -> tantivy::Result<Vec<Box<dyn Weight>>> {
+    let scoring = match request.order {
+        Order::Best => EnableScoring::enabled_from_statistics_provider(&UsualChat, searcher),
+        Order::Newest => EnableScoring::disabled_from_searcher(searcher),
+    };
+    let (mut weights, mut left) = (Vec::new(), WORDS_LOOKED_UP_MAX);
+    for phrase in &request.wanted.phrases {
+        let words = phrase.iter().take(left);
+        let terms: Vec<_> = words
+            .map(|(at, word)| (*at, Term::from_field_text(WORDS, word)))
+            .collect();
+        left -= terms.len();
+        weights.push(match terms.as_slice() {
+            [] => break,
+            [(_, term)] => TermQuery::new(term.clone(), IndexRecordOption::WithFreqs).weight(scoring)?,
+            _ => PhraseQuery::new_with_offset(terms).weight(scoring)?,
+        });
+    }
+    Ok(weights)
+}
+
+/// False: the time was up.
+fn collect(
+    segment: &SegmentReader,
+    weights: &[Box<dyn Weight>],
+    request: &Request,
+    until: Instant,
+    best: &mut BinaryHeap<Reverse<Rank>>,
+) -> tantivy::Result<bool> {
+    let phrases = weights.iter().map(|weight| weight.scorer(segment, 1.0));
+    let mut phrases = phrases.collect::<tantivy::Result<Vec<_>>>()?;
+    phrases.sort_by_key(|phrase| phrase.size_hint());
+    let Some(mut doc) = next_in_all(&mut phrases) else {
+        return Ok(true);
+    };
+    let [rooms, seqs, senders, times] = COLUMNS.map(|name| segment.fast_fields().column_first_or_default::<u64>(name));
+    let (rooms, seqs, senders, times) = (rooms?, seqs?, senders?, times?);
+    let scope = &request.scope;
+    while Instant::now() < until {
+        for _ in 0..CLOCK_EVERY {
+            let (room, sent_at_ms) = (RoomId(rooms.get_val(doc)), times.get_val(doc));
+            if !segment.is_deleted(doc)
+                && scope.rooms.as_ref().is_none_or(|rooms| rooms.contains(&room))
+                && scope.sender.is_none_or(|sender| sender.0 == senders.get_val(doc))
+                && request.sent_at_ms.contains(&sent_at_ms)
+            {
+                let score = match request.order {
+                    // Whole numbers, whose sum does not depend on their order.
+                    Order::Best => phrases.iter_mut().map(|phrase| (phrase.score() * 1e4) as u64 + 1).sum(),
+                    Order::Newest => 0,
+                };
+                let id = (room, Seq(seqs.get_val(doc)));
+                offer(best, request, Rank { score, sent_at_ms, id });
+            }
+            phrases[0].advance();
+            match next_in_all(&mut phrases) {
+                Some(next) => doc = next,
+                None => return Ok(true),
+            }
+        }
+    }
+    Ok(false)
+}
+
+fn offer(best: &mut BinaryHeap<Reverse<Rank>>, request: &Request, rank: Rank) {
+    if request.below.is_some_and(|below| rank >= below) {
+        return;
+    }
+    if best.len() < request.limit {
+        best.push(Reverse(rank));
+    } else if let Some(mut worst) = best.peek_mut()
+        && rank > worst.0
+    {
+        worst.0 = rank;
+    }
+}
+
+/// Moves the phrases on until all stand at the same message.
+fn next_in_all(phrases: &mut [Box<dyn Scorer>]) -> Option<DocId> {
+    loop {
+        let furthest = phrases.iter().map(|phrase| phrase.doc()).max();
+        let furthest = furthest.filter(|doc| *doc != TERMINATED)?;
+        match phrases.iter_mut().find(|phrase| phrase.doc() < furthest) {
+            Some(behind) => behind.seek(furthest),
+            None => return Some(furthest),
+        };
+    }
+}
+
+/// BM25 with fixed statistics: a message has 12 words, and all words are equally rare. The real ones would move the
+/// ranks between two pages, and tell how often a word is said in rooms that the caller may not read.
+struct UsualChat;
+
+impl Bm25StatisticsProvider for UsualChat {
+    fn total_num_tokens(&self, _: Field) -> tantivy::Result<u64> {
+        Ok(1200)
+    }
+
+    fn total_num_docs(&self) -> tantivy::Result<u64> {
+        Ok(100)
+    }
+
+    fn doc_freq(&self, _: &Term) -> tantivy::Result<u64> {
+        Ok(1)
+    }
+}

@@ -1,0 +1,106 @@
+//! What somebody searches for, and where a text has it. Every text is a valid query.
+
+use std::ops::Range;
+
+use tantivy::tokenizer::Token;
+
+use crate::words::words;
+
+const QUOTES: [char; 9] = ['"', '“', '”', '„', '«', '»', '「', '」', '\u{ff02}'];
+/// Outside quotes these count as blanks. Forms of the web write a blank as `+`.
+const BLANKS: [char; 4] = ['+', ',', '\u{ff0c}', '、'];
+const EXCERPT_CHARS: usize = 200;
+/// How much of a longer text is shown before the first match.
+const LEAD_CHARS: usize = 40;
+
+/// Words, each with its distance from the first. Never empty.
+pub(crate) type Phrase = Vec<(usize, String)>;
+
+/// A message must have all of its phrases. A phrase is what stands in quotes or between blanks: `tea`, `apt-get`, `北京`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Wanted {
+    pub(crate) phrases: Vec<Phrase>,
+}
+
+/// A piece of an excerpt.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Part {
+    pub text: String,
+    pub is_match: bool,
+}
+
+impl Wanted {
+    /// A quote that is not closed lasts to the end.
+    pub fn parse(query: &str) -> Self {
+        let mut phrases = Vec::new();
+        for (number, stretch) in query.split(QUOTES).enumerate() {
+            let is_quoted = number % 2 == 1;
+            for piece in stretch.split(|c: char| !is_quoted && (c.is_whitespace() || BLANKS.contains(&c))) {
+                let phrase: Phrase = words(piece)
+                    .into_iter()
+                    .map(|word| (word.position, word.text))
+                    .collect();
+                if !phrase.is_empty() && !phrases.contains(&phrase) {
+                    phrases.push(phrase);
+                }
+            }
+        }
+        Self { phrases }
+    }
+
+    /// The text around its first match, with `…` where it was cut. None: the text lacks something that is wanted.
+    pub fn excerpt(&self, text: &str) -> Option<Vec<Part>> {
+        let matches = self.matches(text)?;
+        let shown = around(text, matches.first()?.start);
+        let mut parts: Vec<Part> = Vec::new();
+        let mut add = |text: &str, is_match| match parts.last_mut() {
+            _ if text.is_empty() => {}
+            Some(last) if last.is_match == is_match => last.text.push_str(text),
+            _ => parts.push(Part {
+                text: text.to_owned(),
+                is_match,
+            }),
+        };
+        if shown.start > 0 {
+            add("…", false);
+        }
+        let mut at = shown.start;
+        for found in matches {
+            let (start, end) = (found.start.clamp(at, shown.end), found.end.clamp(at, shown.end));
+            add(&text[at..start], false);
+            add(&text[start..end], true);
+            at = end;
+        }
+        add(&text[at..shown.end], false);
+        if shown.end < text.len() {
+            add("…", false);
+        }
+        Some(parts)
+    }
+
+    /// By where they begin; they may overlap. Of each phrase no more than an excerpt can show.
+    fn matches(&self, text: &str) -> Option<Vec<Range<usize>>> {
+        let words = words(text);
+        let mut matches = Vec::new();
+        for phrase in &self.phrases {
+            let runs = words.windows(phrase.len()).filter(|run| is_phrase(run, phrase));
+            let mut found = runs.map(|run| run[0].offset_from..run[run.len() - 1].offset_to);
+            matches.push(found.next()?);
+            matches.extend(found.take(EXCERPT_CHARS));
+        }
+        matches.sort_unstable_by_key(|found| found.start);
+        Some(matches)
+    }
+}
+
+fn is_phrase(run: &[Token], phrase: &Phrase) -> bool {
+    let mut pairs = run.iter().zip(phrase);
+    pairs.all(|(word, (distance, wanted))| word.text == *wanted && word.position == run[0].position + distance)
+}
+
+fn around(text: &str, first: usize) -> Range<usize> {
+    let back = |from: usize, chars: usize| text[..from].char_indices().nth_back(chars - 1).map_or(0, |(at, _)| at);
+    let start = back(first, LEAD_CHARS).min(back(text.len(), EXCERPT_CHARS));
+    let end = text[start..].char_indices().nth(EXCERPT_CHARS);
+    start..end.map_or(text.len(), |(at, _)| start + at)
+}

@@ -1,0 +1,158 @@
+//! How a text becomes words, for the index and for a search alike. Whoever changes it raises `FORMAT` in `step.rs`.
+//!
+//! A word is a run of letters and digits, without case and accents. In scripts that do not set their words apart, each
+//! character is a word, and longer ones are found as phrases: that needs no dictionary and misses nothing.
+
+use tantivy::tokenizer::{Token, TokenStream, Tokenizer};
+use unicode_normalization::char::{decompose_compatible, is_combining_mark};
+
+/// What a word has beyond it is ignored.
+const WORD_BYTES_MAX: usize = 128;
+
+#[derive(Clone, Default)]
+pub(crate) struct Splitter(Token);
+
+impl Tokenizer for Splitter {
+    type TokenStream<'a> = Words<'a>;
+
+    fn token_stream<'a>(&'a mut self, text: &'a str) -> Words<'a> {
+        self.0.reset();
+        Words {
+            text,
+            token: &mut self.0,
+            last: Class::Between,
+        }
+    }
+}
+
+pub(crate) fn words(text: &str) -> Vec<Token> {
+    let mut all = Vec::new();
+    Splitter::default()
+        .token_stream(text)
+        .process(&mut |word| all.push(word.clone()));
+    all
+}
+
+pub(crate) struct Words<'a> {
+    text: &'a str,
+    token: &'a mut Token,
+    /// What the word before began with.
+    last: Class,
+}
+
+impl TokenStream for Words<'_> {
+    fn advance(&mut self) -> bool {
+        let token = &mut *self.token;
+        let from = token.offset_to;
+        let mut rest = self.text[from..]
+            .char_indices()
+            .map(|(at, c)| (from + at, c, class_of(c)));
+        let Some((start, first, kind)) = rest.find(|(.., class)| matches!(class, Class::Letter | Class::Single)) else {
+            return false;
+        };
+        token.text.clear();
+        fold(first, &mut token.text);
+        (token.offset_from, token.offset_to) = (start, self.text.len());
+        for (at, c, class) in rest {
+            if class != Class::Mark && (kind, class) != (Class::Letter, Class::Letter) {
+                token.offset_to = at;
+                break;
+            }
+            if token.text.len() < WORD_BYTES_MAX {
+                fold(c, &mut token.text);
+            }
+        }
+        // A place is left empty, so that 北京 is not found in "东北,京城".
+        let is_apart = start > from && (self.last, kind) == (Class::Single, Class::Single);
+        token.position = token.position.wrapping_add(1 + usize::from(is_apart));
+        self.last = kind;
+        true
+    }
+
+    fn token(&self) -> &Token {
+        self.token
+    }
+
+    fn token_mut(&mut self) -> &mut Token {
+        self.token
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Class {
+    /// Or a digit.
+    Letter,
+    /// A word by itself.
+    Single,
+    /// Belongs to the character before it.
+    Mark,
+    Between,
+}
+
+#[inline]
+fn class_of(c: char) -> Class {
+    match c {
+        'a'..='z' | 'A'..='Z' | '0'..='9' => Class::Letter,
+        '\0'..='\x7f' => Class::Between,
+        _ => class_beyond_ascii(c),
+    }
+}
+
+fn class_beyond_ascii(c: char) -> Class {
+    match u32::from(c) {
+        // The rest of a Hangul syllable that is written in parts; the voicing of narrow kana.
+        0x1160..=0x11ff | 0xff9e..=0xff9f => Class::Mark,
+        _ if is_ignored(c) || is_combining_mark(c) => Class::Mark,
+        // Emoji.
+        0x2600..=0x27bf | 0x2b00..=0x2bff | 0x1f000..=0x1faff => Class::Single,
+        _ if !c.is_alphanumeric() => Class::Between,
+        // Thai and Lao, Burmese, Khmer.
+        0x0e00..=0x0eff | 0x1000..=0x109f | 0x1780..=0x17ff => Class::Single,
+        // Chinese, Japanese and Korean.
+        0x1100..=0x115f | 0x3000..=0x9fff | 0xac00..=0xd7ff | 0xf900..=0xfaff | 0xff66..=0xffdc | 0x20000..=0x3ffff => {
+            Class::Single
+        }
+        _ => Class::Letter,
+    }
+}
+
+/// What people leave out when they type. Other marks, such as the vowels of Indian scripts, make another word.
+fn is_ignored(c: char) -> bool {
+    match u32::from(c) {
+        // Accents.
+        0x0300..=0x036f | 0x1ab0..=0x1aff | 0x1dc0..=0x1dff | 0x20d0..=0x20ff | 0xfe20..=0xfe2f => true,
+        // The vowels of Hebrew and Arabic.
+        0x0591..=0x06ff => is_combining_mark(c),
+        // The soft hyphen, joiners, variants and skin tones.
+        0x00ad | 0x200c..=0x200d | 0xfe00..=0xfe0f | 0xe0100..=0xe01ef | 0x1f3fb..=0x1f3ff => true,
+        _ => false,
+    }
+}
+
+#[inline]
+fn fold(c: char, word: &mut String) {
+    match c.is_ascii() {
+        true => word.push(c.to_ascii_lowercase()),
+        false => fold_beyond_ascii(c, word),
+    }
+}
+
+fn fold_beyond_ascii(c: char, word: &mut String) {
+    decompose_compatible(c, |part| {
+        for lower in part.to_lowercase().filter(|c| !is_ignored(*c)) {
+            // Unicode does not take these apart.
+            match lower {
+                'ß' => word.push_str("ss"),
+                'æ' => word.push_str("ae"),
+                'œ' => word.push_str("oe"),
+                'đ' => word.push('d'),
+                'ħ' => word.push('h'),
+                'ı' => word.push('i'),
+                'ł' => word.push('l'),
+                'ø' => word.push('o'),
+                'ς' => word.push('σ'),
+                other => word.push(other),
+            }
+        }
+    });
+}

@@ -1,0 +1,186 @@
+//! Changes of the index, and merges of its segments. tantivy's writer, with its threads, exists only while there is work.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
+use std::time::{Duration, Instant};
+
+use tantivy::index::{SegmentId, SegmentMeta};
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, MergePolicy, NoMergePolicy, UserOperation};
+use tantivy::{FutureResult, IndexWriter};
+
+use crate::gone::Gone;
+use crate::index::{Batch, Index};
+
+/// A segment is written out when it takes so much memory.
+const SEGMENT_MEMORY_BYTES: usize = 24 << 20;
+/// After so much text the follower waits until tantivy has taken it all: its own queue does not count bytes.
+const QUEUED_BYTES_MAX: usize = 16 << 20;
+const WRITER_KEPT: Duration = Duration::from_secs(2);
+/// Larger segments are not merged with others, so the largest have some 8 times as many: a redaction has its whole
+/// segment written again, and a search may need as long as one takes beyond its time.
+const MERGED_MESSAGES_MAX: usize = 250_000;
+/// One merge up to this size and one above it run at a time, so that small segments do not pile up behind a long merge.
+const SMALL_MERGE_MESSAGES: u64 = 20_000;
+
+pub(crate) struct Writer {
+    index: Arc<Index>,
+    open: Option<IndexWriter>,
+    used: Instant,
+    queued_bytes: usize,
+    /// Something is not committed.
+    pub(crate) has_changes: bool,
+    /// As of the last commit or merge.
+    segments: Vec<SegmentMeta>,
+    pub(crate) disk_bytes: u64,
+    merges: Vec<Merge>,
+    /// Segments that are to be written again, without the words of messages that are gone.
+    unscrubbed: Vec<SegmentId>,
+    /// None at first, so that restarts do not put it off.
+    scrubbed: Option<Instant>,
+}
+
+struct Merge {
+    of: Vec<SegmentId>,
+    is_small: bool,
+    done: FutureResult<Option<SegmentMeta>>,
+}
+
+impl Writer {
+    pub(crate) fn new(index: Arc<Index>) -> tantivy::Result<Self> {
+        Ok(Self {
+            open: None,
+            used: Instant::now(),
+            queued_bytes: 0,
+            has_changes: false,
+            segments: index.inner.searchable_segment_metas()?,
+            disk_bytes: index.folder.bytes(),
+            merges: Vec::new(),
+            unscrubbed: Vec::new(),
+            scrubbed: None,
+            index,
+        })
+    }
+
+    pub(crate) fn messages(&self) -> u64 {
+        self.segments.iter().map(|segment| u64::from(segment.num_docs())).sum()
+    }
+
+    /// Does not touch what is added afterwards.
+    pub(crate) fn remove(&mut self, gone: Gone) -> tantivy::Result<()> {
+        if !gone.0.is_empty() {
+            self.has_changes = true;
+            self.open()?.delete_query(Box::new(gone))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn add(&mut self, batch: Batch) -> tantivy::Result<()> {
+        if batch.documents.is_empty() {
+            return Ok(());
+        }
+        self.has_changes = true;
+        self.open()?.run(batch.documents.into_iter().map(UserOperation::Add))?;
+        self.queued_bytes += batch.bytes;
+        if self.queued_bytes >= QUEUED_BYTES_MAX {
+            self.open()?.prepare_commit()?;
+            self.queued_bytes = 0;
+        }
+        Ok(())
+    }
+
+    /// Stores the changes together with how far they reach.
+    pub(crate) fn commit(&mut self, mark: &str) -> tantivy::Result<()> {
+        let mut commit = self.open()?.prepare_commit()?;
+        commit.set_payload(mark);
+        commit.commit()?;
+        (self.has_changes, self.queued_bytes) = (false, 0);
+        self.look()
+    }
+
+    /// Between commits: ends and begins merges, and closes the writer if there is nothing to do.
+    pub(crate) fn tidy(&mut self, scrub_every: Duration, has_room_for: impl Fn(u64) -> bool) -> tantivy::Result<()> {
+        for mut merge in std::mem::take(&mut self.merges) {
+            match Pin::new(&mut merge.done).poll(&mut Context::from_waker(Waker::noop())) {
+                Poll::Pending => self.merges.push(merge),
+                Poll::Ready(merged) => {
+                    self.look()?;
+                    // A segment that loses its last message is dropped, also from under a merge, which then fails.
+                    let is_there = |id: &SegmentId| self.segments.iter().any(|segment| segment.id() == *id);
+                    if merge.of.iter().all(is_there) {
+                        merged?;
+                    }
+                }
+            }
+        }
+        if self.scrubbed.is_none_or(|at| at.elapsed() >= scrub_every) {
+            let stained = self.segments.iter().filter(|segment| segment.has_deletes());
+            self.unscrubbed = stained.map(SegmentMeta::id).collect();
+            self.scrubbed = Some(Instant::now());
+        }
+        let stored: u64 = self.segments.iter().map(|segment| u64::from(segment.max_doc())).sum();
+        for of in self.worth_merging() {
+            let parts = self.segments.iter().filter(|segment| of.contains(&segment.id()));
+            let messages: u64 = parts.map(|segment| u64::from(segment.num_docs())).sum();
+            let is_small = messages <= SMALL_MERGE_MESSAGES;
+            let is_free = self.merges.iter().all(|merge| merge.is_small != is_small);
+            if is_free
+                && !of.iter().any(|id| self.is_merging(*id))
+                && has_room_for(self.disk_bytes.div_ceil(stored.max(1)) * messages)
+            {
+                let done = self.open()?.merge(&of);
+                self.merges.push(Merge { of, is_small, done });
+            }
+        }
+        if self.merges.is_empty() && self.used.elapsed() >= WRITER_KEPT && self.open.take().is_some() {
+            self.index.remove_unused()?;
+            self.disk_bytes = self.index.folder.bytes();
+        }
+        Ok(())
+    }
+
+    fn worth_merging(&self) -> Vec<Vec<SegmentId>> {
+        let mut idle = self.segments.clone();
+        idle.retain(|segment| !self.is_merging(segment.id()));
+        let mut policy = LogMergePolicy::default();
+        policy.set_max_docs_before_merge(MERGED_MESSAGES_MAX);
+        // A search commits a few messages, which must not have thousands written again each time.
+        policy.set_min_layer_size(100);
+        policy.set_level_log_size(2.0);
+        let alike = policy.compute_merge_candidates(&idle).into_iter().map(|merge| merge.0);
+        let stained = idle
+            .iter()
+            .map(SegmentMeta::id)
+            .filter(|id| self.unscrubbed.contains(id));
+        alike.chain(stained.map(|id| vec![id])).collect()
+    }
+
+    fn is_merging(&self, id: SegmentId) -> bool {
+        self.merges.iter().any(|merge| merge.of.contains(&id))
+    }
+
+    fn look(&mut self) -> tantivy::Result<()> {
+        self.index.drop_searcher();
+        self.segments = self.index.inner.searchable_segment_metas()?;
+        self.disk_bytes = self.index.folder.bytes();
+        Ok(())
+    }
+
+    fn open(&mut self) -> tantivy::Result<&mut IndexWriter> {
+        self.used = Instant::now();
+        let writer = match self.open.take() {
+            Some(writer) => writer,
+            None => {
+                let options = IndexWriterOptions::builder()
+                    .memory_budget_per_thread(SEGMENT_MEMORY_BYTES)
+                    .num_merge_threads(2);
+                let writer: IndexWriter = self.index.inner.writer_with_options(options.build())?;
+                writer.set_merge_policy(Box::new(NoMergePolicy));
+                // The first operation gets the number of the last commit, so a merge would take it for committed.
+                writer.run([])?;
+                writer
+            }
+        };
+        Ok(self.open.insert(writer))
+    }
+}

@@ -1,0 +1,146 @@
+//! What a search asks the state. An index beside the state only suggests messages: whether the caller may read them, and
+//! what they say now, is decided here.
+
+mod texts;
+
+use std::collections::BTreeSet;
+
+pub use self::texts::{MessageId, Stale, StaleRoom, Text, first_kept, texts};
+use crate::entity::Message;
+use crate::ids::{RoomId, UserId};
+use crate::keys::at;
+use crate::names;
+use crate::overview::ListMemberships;
+use crate::query::{Ask, State};
+use crate::refusal::Refusal;
+use crate::rejection::{Rejection, Stop, settle};
+use crate::version::JOURNAL;
+
+/// A page of results ends once so much text was looked at.
+const READ_BYTES_MAX: usize = 1 << 20;
+
+/// Where the caller searches, and for whose messages.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetScope {
+    /// None: the rooms that the caller is a member of; for root, all.
+    pub room: Option<String>,
+    pub sender: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Scope {
+    pub caller: UserId,
+    /// None: all.
+    pub rooms: Option<BTreeSet<RoomId>>,
+    pub sender: Option<UserId>,
+}
+
+impl Ask for GetScope {
+    type Answer = Scope;
+
+    fn may_take_long(&self) -> bool {
+        self.room.is_none()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.room.iter().try_for_each(|room| names::check("room", room))?;
+        self.sender.iter().try_for_each(|user| names::check("sender", user))
+    }
+
+    fn answer(&mut self, state: &State<'_>) -> Result<Scope, Stop> {
+        let State { read, who, .. } = state;
+        let (needed, version) = (JOURNAL, read.version()?);
+        if version < needed {
+            return Err(Refusal::VersionTooLow { needed, version }.into());
+        }
+        let sender = match self.sender.as_deref() {
+            None => None,
+            Some(names::ROOT) => Some(UserId::ROOT),
+            Some(name) => Some(read.user_in_path(name)?.id),
+        };
+        let rooms = match &self.room {
+            Some(name) => {
+                let found = read.room_in_path(name)?;
+                read.check_inside(who, name, &found)?;
+                Some(BTreeSet::from([found.room]))
+            }
+            None if who.is_root() => None,
+            None => Some(ListMemberships.answer(state)?.rooms.into_iter().collect()),
+        };
+        Ok(Scope {
+            caller: who.id,
+            rooms,
+            sender,
+        })
+    }
+}
+
+/// The first `limit` of the suggested messages that the caller may read, and in whose present text `find` finds something.
+pub struct GetHits<F> {
+    pub suggested: Vec<MessageId>,
+    pub limit: usize,
+    pub find: F,
+}
+
+#[derive(Debug)]
+pub struct Hits<T> {
+    pub hits: Vec<Hit<T>>,
+    /// There may be further ones among those that were suggested.
+    pub more: bool,
+}
+
+#[derive(Debug)]
+pub struct Hit<T> {
+    /// Its place among those that were suggested.
+    pub place: usize,
+    pub message: Message,
+    pub found: T,
+    /// The caller may read it only as an admin: for the audit.
+    pub as_admin: bool,
+}
+
+impl<T: Send, F: Fn(&str) -> Option<T> + Send> Ask for GetHits<F> {
+    type Answer = Hits<T>;
+
+    fn may_take_long(&self) -> bool {
+        !self.suggested.is_empty()
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Hits<T>, Stop> {
+        let (mut hits, mut bytes) = (Vec::new(), 0);
+        for (place, &(room, seq)) in self.suggested.iter().enumerate() {
+            if bytes >= READ_BYTES_MAX {
+                return Ok(Hits { hits, more: true });
+            }
+            let Some(name) = read.row(at::Room { room })?.map(|row| row.name) else {
+                continue;
+            };
+            let named = read.must(at::RoomName { name: &name })?;
+            if settle(read.check_inside(who, &name, &named))?.is_err() {
+                continue;
+            }
+            let as_admin = who.was_admin.take();
+            let Some(row) = read.row(at::Message { room, seq })? else {
+                continue;
+            };
+            bytes += row.text.iter().chain(&row.attributes).map(String::len).sum::<usize>();
+            let Some(found) = row.text.as_deref().and_then(&self.find) else {
+                continue;
+            };
+            if hits.len() == self.limit {
+                return Ok(Hits { hits, more: true });
+            }
+            hits.push(Hit {
+                place,
+                message: row.entity(name, seq),
+                found,
+                as_admin,
+            });
+        }
+        Ok(Hits { hits, more: false })
+    }
+}

@@ -1,0 +1,138 @@
+//! What a search index is made from: the texts of messages, and which of them have changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use crate::ids::{Revision, RoomId, Seq, SpaceId, UserId};
+use crate::journal::{self, Touched};
+use crate::keys::{Group, Place, at};
+use crate::read::Reader;
+use crate::rejection::Fatal;
+use crate::rows::{JournalRow, MessageRowRef, Row};
+use crate::view::View;
+
+/// Rows of the journal that are read from one view.
+const ROWS_AT_ONCE: usize = 256;
+
+/// Sorts as messages lie in the state.
+pub type MessageId = (RoomId, Seq);
+
+#[derive(Debug, Clone, Copy)]
+pub struct Text<'a> {
+    pub id: MessageId,
+    pub created: Revision,
+    pub sender: UserId,
+    pub sent_at_ms: u64,
+    /// None: redacted.
+    pub text: Option<&'a str>,
+}
+
+/// Shows the first `limit` messages of the range. Returns where to go on, unless these were all.
+pub fn texts(
+    view: &dyn View,
+    space: SpaceId,
+    range: Range<MessageId>,
+    limit: usize,
+    visit: &mut dyn FnMut(Text<'_>),
+) -> Result<Option<MessageId>, Fatal> {
+    if range.is_empty() {
+        return Ok(None);
+    }
+    let key = |(room, seq)| at::Message { room, seq }.encode(space);
+    let (mut seen, mut next) = (0, None);
+    view.visit(&key(range.start), &key(range.end), false, limit, &mut |key, value| {
+        let (at::Message { room, seq }, row) = (Place::decode(key)?, MessageRowRef::from_bytes(value)?);
+        visit(Text {
+            id: (room, seq),
+            created: row.head.created_rev,
+            sender: row.sender,
+            sent_at_ms: row.sent_at_ms,
+            text: row.text,
+        });
+        seen += 1;
+        next = Some((room, Seq(seq.0 + 1)));
+        Ok(())
+    })?;
+    Ok(next.filter(|_| seen == limit))
+}
+
+/// The room has no message below this seq. Of a deleted room it is beyond every seq.
+pub fn first_kept(view: &dyn View, space: SpaceId, room: RoomId) -> Result<Seq, Fatal> {
+    let tail = Reader { view, space }.row(at::RoomTail { room })?;
+    Ok(tail.map_or(Seq(u64::MAX), |tail| tail.first_seq))
+}
+
+/// What a stretch of the journal did to texts. It is gathered by room, so that new messages can be read in runs.
+#[derive(Debug, Default)]
+pub struct Stale {
+    /// Where the stretch ends.
+    pub through: Revision,
+    pub rooms: BTreeMap<RoomId, StaleRoom>,
+    /// How many messages and rooms it names.
+    pub count: u64,
+}
+
+#[derive(Debug, Default)]
+pub struct StaleRoom {
+    pub sent: Option<Range<Seq>>,
+    /// Earlier messages that were edited or redacted.
+    pub rewritten: BTreeSet<Seq>,
+    /// [`first_kept`] may have moved.
+    pub may_be_cut: bool,
+}
+
+impl Stale {
+    /// Makes the stretch longer, by whole entries of the log, and by none once it has `count_max`. False: the journal
+    /// does not reach back so far.
+    pub fn read_on(&mut self, view: &dyn View, space: SpaceId, count_max: u64) -> Result<bool, Fatal> {
+        let after = self.through;
+        if journal::start(view, space)?.is_none_or(|start| after < start) {
+            return Ok(false);
+        }
+        let rev = journal::row_of(view, space, after)?.unwrap_or(after);
+        let from = at::Journal { rev }.encode(space);
+        let to = Group::all::<at::Journal>().range(space).end;
+        let mut rows = 0;
+        view.visit(&from, &to, false, ROWS_AT_ONCE, &mut |key, value| {
+            rows += 1;
+            if self.count < count_max {
+                let first = at::Journal::decode(key)?.rev;
+                for (offset, touched) in JournalRow::from_bytes(value)?.touched {
+                    let rev = Revision(first.0 + u64::from(offset));
+                    if rev > after {
+                        self.note(touched);
+                        self.through = rev;
+                    }
+                }
+            }
+            Ok(())
+        })?;
+        if rows < ROWS_AT_ONCE && self.count < count_max {
+            self.through = self.through.max(Reader { view, space }.system()?.revision);
+        }
+        Ok(true)
+    }
+
+    fn note(&mut self, touched: Touched) {
+        match touched {
+            Touched::Messages { room, first, last } => {
+                let sent = &mut self.rooms.entry(room).or_default().sent;
+                sent.get_or_insert(first..first).end = Seq(last.0 + 1);
+                self.count += last.0 + 1 - first.0;
+            }
+            Touched::Edited { room, seq } | Touched::Redacted { room, seq } => {
+                let room = self.rooms.entry(room).or_default();
+                if room.sent.as_ref().is_none_or(|sent| seq < sent.start) {
+                    room.rewritten.insert(seq);
+                }
+                self.count += 1;
+            }
+            // Each step of retention says `Unread`.
+            Touched::Unread { room, .. } | Touched::RoomDeleted { room } => {
+                self.rooms.entry(room).or_default().may_be_cut = true;
+                self.count += 1;
+            }
+            _ => {}
+        }
+    }
+}
