@@ -103,7 +103,50 @@ fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> boo
 
 #[cfg(test)]
 mod tests {
+    use quorate_state_machine::files::{File, FileId, LinkKey};
+    use quorate_state_machine::{AddFile, EntryMeta, Overlay, RaiseVersion, VERSION_MAX, apply};
+    use quorate_storage::state::{Applied, MemoryState};
+
     use super::*;
+    use crate::own_command::own_command;
+
+    #[test]
+    fn the_second_sweep_removes_what_the_state_does_not_name() {
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = FileDir::open(temporary.path()).unwrap();
+        let contents = ["named", "unnamed"].map(|text| {
+            let mut writer = dir.begin().unwrap();
+            writer.write(text.as_bytes()).unwrap();
+            writer.finish().unwrap()
+        });
+        let state = MemoryState::new();
+        sweep(&dir, &state, |_| true).unwrap();
+        assert_eq!(contents.map(|content| dir.has(content)), [true, true]);
+
+        let file = File {
+            id: FileId([1; 16]),
+            content: contents[0],
+            media_type: "text/plain".to_owned(),
+            name: None,
+            pixels: None,
+        };
+        let add = AddFile {
+            file,
+            link_key: LinkKey([2; 32]),
+            quota_bytes: u64::MAX,
+            is_stored: true,
+        };
+        let changes = state.read(|view| {
+            let mut overlay = Overlay::new(view);
+            for command in [RaiseVersion { to: VERSION_MAX }.into(), add.into()] {
+                apply(&mut overlay, EntryMeta::default(), own_command(command, "test")).unwrap();
+            }
+            overlay.into_changes()
+        });
+        state.write(changes, &Applied::default()).unwrap();
+        sweep(&dir, &state, |_| true).unwrap();
+        assert_eq!(contents.map(|content| dir.has(content)), [true, false]);
+    }
 
     #[test]
     fn an_unnamed_content_stays_for_an_hour_and_for_backups_that_may_name_it() {

@@ -70,7 +70,8 @@ A line may also have kind, client_id, attributes, mentions, seq, and in reply_to
 seq of an earlier line. Into an empty room an export also keeps its seqs, if it began with the first message.
 The room is created (public) if it is missing, and so are the users. A redacted message
 becomes one with an empty text, so that those behind it keep their seqs. Messages come without
-their files, whose bytes are in no export: `quorate backup` has them.
+their files, whose bytes are in no export: `quorate backup` has them. To attach files that you
+have uploaded, name them in file_ids.
 
 The whole file is checked first: a line that is no message is named, and nothing is imported.
 An import that was interrupted is simply run again: it looks how far the room is and goes on

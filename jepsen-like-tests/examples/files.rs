@@ -1,0 +1,71 @@
+//! Measures the upload and the download of 1 GiB, for docs/PERFORMANCE.md: the time, and how far the memory of each node
+//! rises meanwhile. What it prints is Markdown.
+//!
+//! ```text
+//! cargo run --release --locked -p quorate-torture --example files
+//! ```
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::{Answer, Call};
+use quorate_torture::measure::{machine, mb};
+use quorate_torture::uploads;
+
+const BYTES: usize = 1 << 30;
+const WITHIN: Duration = Duration::from_secs(60);
+const LOOK_EVERY: Duration = Duration::from_millis(10);
+
+#[tokio::main(flavor = "multi_thread", worker_threads = 2)]
+async fn main() -> Result<()> {
+    let options = Cluster::options().serve_args(&["--file-bytes-max", &BYTES.to_string()]);
+    let cluster = options.start().await?;
+    cluster.wait_version(4).await?;
+    let bytes = uploads::bytes("video", BYTES);
+    println!(
+        "{}\n\n| 1 GiB, at node 1 | time | memory of nodes 1, 2, 3 rises by |\n|---|---|---|",
+        machine()?
+    );
+    let uploaded = measure(&cluster, "upload", uploads::upload(&bytes), 201)
+        .await?
+        .json()?;
+    let id = uploaded["id"].as_str().context("the file has no id")?;
+    let came = measure(&cluster, "download", uploads::download(id), 200).await?;
+    ensure!(came.body == bytes, "other bytes came back");
+    Ok(())
+}
+
+async fn measure(cluster: &Cluster, what: &str, call: Call, status: u16) -> Result<Answer> {
+    let before = resident(cluster)?;
+    let mut most = before.clone();
+    let mut asked = Box::pin(cluster.expect(1, call.timeout(WITHIN), status));
+    let answer = loop {
+        if let Ok(answer) = tokio::time::timeout(LOOK_EVERY, &mut asked).await {
+            break answer?;
+        }
+        for (most, now) in most.iter_mut().zip(resident(cluster)?) {
+            *most = most.max(now);
+        }
+    };
+    let risen: Vec<String> = most
+        .iter()
+        .zip(before)
+        .map(|(most, before)| mb(most - before))
+        .collect();
+    println!("| {what} | {:.1?} | {} |", answer.took, risen.join(", "));
+    Ok(answer)
+}
+
+/// From the kernel: the nodes' own metric is up to a second old.
+fn resident(cluster: &Cluster) -> Result<Vec<f64>> {
+    let of = |id| {
+        let process = cluster.node(id).process().id().context("a node has ended")?;
+        let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
+        let kib = status
+            .lines()
+            .find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
+        Ok(kib.context("no VmRSS")?.trim().parse::<f64>()? * 1024.0)
+    };
+    cluster.ids().into_iter().map(of).collect()
+}
