@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use bytes::Bytes;
 use futures::TryStreamExt;
 use quorate_state_machine::contents::{Content, Digest};
 use quorate_storage::files::ContentWriter;
@@ -98,7 +97,7 @@ impl<S: StateStore> Files<S> {
         let mut writer = self.on_disk(|dir| dir.begin()).await?;
         let mut blocks = self.read_from(from, content, 0..content.bytes, BLOCKS_AT_ONCE);
         while let Some(block) = blocks.try_next().await? {
-            writer = self.write(writer, block).await?;
+            (writer, _) = self.write(writer, block).await?;
         }
         if writer.content() != content {
             return Err(CopyError::Failed("what the others gave has another digest".to_owned()));
@@ -106,12 +105,18 @@ impl<S: StateStore> Files<S> {
         self.finish(writer).await.map(drop)
     }
 
-    /// Files never take the space that is kept free for the log.
-    pub(super) async fn write(&self, mut writer: ContentWriter, bytes: Bytes) -> Result<ContentWriter, CopyError> {
+    /// Files never take the space that is kept free for the log. Gives writer and buffer back.
+    pub(super) async fn write<B: AsRef<[u8]> + Send + 'static>(
+        &self,
+        mut writer: ContentWriter,
+        bytes: B,
+    ) -> Result<(ContentWriter, B), CopyError> {
         if self.core.disk.is_low() {
             return Err(CopyError::DiskFull);
         }
-        Ok(self.on_disk(move |_| writer.write(&bytes).map(|()| writer)).await?)
+        Ok(self
+            .on_disk(move |_| writer.write(bytes.as_ref()).map(|()| (writer, bytes)))
+            .await?)
     }
 
     pub(super) async fn finish(&self, writer: ContentWriter) -> Result<Content, CopyError> {

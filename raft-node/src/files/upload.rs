@@ -10,6 +10,7 @@ use futures::{StreamExt, TryStreamExt};
 use quorate_api::file_store::{Pieces, PutError};
 use quorate_api::replica::ReplicaError;
 use quorate_state_machine::contents::Content;
+use quorate_storage::files::BLOCK_BYTES;
 use quorate_storage::state::StateStore;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -37,9 +38,18 @@ impl From<CopyError> for PutError {
 impl<S: StateStore> Files<S> {
     pub(super) async fn upload(self: &Arc<Self>, mut pieces: Pieces<'_>) -> Result<Content, PutError> {
         let mut writer = self.on_disk(|dir| dir.begin()).await.map_err(CopyError::from)?;
+        // One buffer goes to the disk's thread and back. The connection's small pieces, freed there, would pile up in the
+        // allocator: tens of MB for a GiB.
+        let mut buffer = Vec::new();
         while let Some(piece) = pieces.try_next().await.map_err(PutError::Source)? {
-            writer = self.write(writer, piece).await?;
+            buffer.extend_from_slice(&piece);
+            drop(piece);
+            if buffer.len() as u64 >= BLOCK_BYTES {
+                (writer, buffer) = self.write(writer, buffer).await?;
+                buffer.clear();
+            }
         }
+        (writer, _) = self.write(writer, buffer).await?;
         // A node that was cut off must not count a majority among voters that have since been replaced.
         self.core.catch_up().await?;
         let content = self.finish(writer).await?;
