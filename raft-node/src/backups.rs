@@ -292,7 +292,10 @@ mod tests {
         }
         assert!(matches!(backups.take_place("c", now), Err(ReplicaError::Overloaded(_))));
         now += GIVES_WAY_AFTER / 2;
-        assert_eq!(backups.reader("a", 2, now).unwrap().read(1).unwrap().unwrap(), b"45");
+        assert_eq!(
+            backups.reader("a", 2, now).unwrap().state.read(1).unwrap().unwrap(),
+            b"45"
+        );
         now += GIVES_WAY_AFTER / 2;
         backups.take_place("c", now).unwrap();
         assert!(backups.reader("b", 1, now).is_none() && !tmp.path().join("b").exists());
