@@ -33,6 +33,7 @@ async function bundle(entryPoints, banner, endings = {}) {
 
 await bundle({ app: "src/main.tsx" }, `Built from api/web/src by "npm run build". Holds Preact:\n\n${licence.trim()}`);
 await bundle({ app: "src/app.css" });
+await bundle({ worker: "src/push/worker.ts" }, 'Built from api/web/src by "npm run build".');
 // Node takes a lone file for a module only if it is called so.
 await bundle(
   { client: "../sdk/typescript/src/index.ts" },

@@ -2,7 +2,7 @@ import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 /** What Node has, beside the language; and what tests use of the page. */
-const known = ["process", "console", "fetch", "setTimeout", "clearTimeout", "Buffer", "URL"];
+const known = ["process", "console", "fetch", "setTimeout", "clearTimeout", "Buffer", "URL", "Blob"];
 const inPage = ["window", "document", "MutationObserver"];
 
 export default tseslint.config(

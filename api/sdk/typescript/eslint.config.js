@@ -1,6 +1,9 @@
 import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
+/** What Node has, beside the language. */
+const known = "process console fetch setTimeout clearTimeout Buffer URL Blob File Response AbortController".split(" ");
+
 export default tseslint.config(
   { ignores: ["dist/", "src/schema.ts"] },
   eslint.configs.recommended,
@@ -17,12 +20,7 @@ export default tseslint.config(
   {
     files: ["test/**/*.js", "scripts/**/*.js", "*.js"],
     languageOptions: {
-      globals: Object.fromEntries(
-        ["process", "console", "fetch", "setTimeout", "clearTimeout", "Buffer", "URL"].map((name) => [
-          name,
-          "readonly",
-        ]),
-      ),
+      globals: Object.fromEntries(known.map((name) => [name, "readonly"])),
     },
   },
 );

@@ -30,6 +30,13 @@ pub(super) fn routes(mut table: Table) -> Table {
             include_str!("../../web/dist/app.js"),
         ),
         (
+            "/page/worker.js",
+            "pageWorker",
+            "The page's service worker, which shows notifications",
+            "text/javascript; charset=utf-8",
+            include_str!("../../web/dist/worker.js"),
+        ),
+        (
             "/page/app.css",
             "pageStyle",
             "The page's style",
@@ -66,8 +73,8 @@ pub(super) async fn index(call: Call) -> Result<Response, Problem> {
     call.params()?;
     let nodes = call.app.replica.client_urls().join(" ");
     let policy = format!(
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self' {nodes}; \
-         base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: {nodes}; \
+         media-src 'self' {nodes}; connect-src 'self' {nodes}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
     // An address of a node has no character that means something in HTML.
     let html = INDEX.replacen(NODES, &format!("{NODES}{nodes}"), 1);

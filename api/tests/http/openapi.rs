@@ -347,6 +347,7 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("GET", "/", None, 200),
         ("GET", "/page/app.js", None, 200),
         ("GET", "/page/app.css", None, 200),
+        ("GET", "/page/worker.js", None, 200),
         ("GET", "/page/icon.svg", None, 200),
         ("GET", "/client.mjs", None, 200),
     ]

@@ -598,6 +598,22 @@ function whenOnline(listener) {
   page.addEventListener?.("online", listener);
   return () => page.removeEventListener?.("online", listener);
 }
+function whenFrozen(listener) {
+  const page = globalThis;
+  const listening = new AbortController();
+  for (const name of ["freeze", "resume"]) {
+    page.document?.addEventListener(
+      name,
+      () => {
+        listener(name === "freeze");
+      },
+      { signal: listening.signal }
+    );
+  }
+  return () => {
+    listening.abort();
+  };
+}
 
 // ../sdk/typescript/src/feed.ts
 var SILENT_MS_MAX = 2e4;
@@ -610,6 +626,7 @@ var Feed = class {
   #position;
   #presence;
   #stream;
+  #isFrozen = false;
   /** Ends the pause before the next connection. */
   #hurry = new AbortController();
   constructor(quorate, position, presence, handlers) {
@@ -634,10 +651,14 @@ var Feed = class {
     };
     signal.addEventListener("abort", hurry);
     const stop = whenOnline(hurry);
+    const stopFreezing = whenFrozen((isFrozen) => {
+      this.#isFrozen = isFrozen;
+      hurry();
+    });
     try {
       for (let failures = 0; ; ) {
         this.#hurry = new AbortController();
-        const hasHeard = await this.#connection(signal);
+        const hasHeard = !this.#isFrozen && await this.#connection(signal);
         if (signal.aborted) {
           return;
         }
@@ -649,6 +670,7 @@ var Feed = class {
     } finally {
       signal.removeEventListener("abort", hurry);
       stop();
+      stopFreezing();
     }
   }
   /** Follows one connection to its end. False: nothing came over it. */
@@ -665,7 +687,7 @@ var Feed = class {
       return false;
     }
     this.#stream = stream;
-    if (presence !== this.#presence) {
+    if (presence !== this.#presence || this.#isFrozen) {
       stream.close();
     }
     let heardAt = Date.now();
@@ -781,17 +803,17 @@ var People = class {
     const wanted = [...this.#wanted];
     this.#wanted.clear();
     for (let start = 0; start < wanted.length; start += FOUND_MAX) {
-      const keys = wanted.slice(start, start + FOUND_MAX);
-      const name = keys.filter((key) => typeof key === "string");
-      const id = keys.filter((key) => typeof key === "number");
+      const keys2 = wanted.slice(start, start + FOUND_MAX);
+      const name = keys2.filter((key) => typeof key === "string");
+      const id = keys2.filter((key) => typeof key === "number");
       try {
         const { users } = await this.#quorate.get("/v1/users", { query: { name, id } });
-        for (const key of keys) {
+        for (const key of keys2) {
           const user = users.find((one) => one.id === key || one.user === key);
           this.#profiles.set(key, { user, isStale: false });
         }
       } catch (error) {
-        for (const key of keys) {
+        for (const key of keys2) {
           this.#profiles.set(key, { user: this.#profiles.get(key)?.user, isStale: !isRefusal(error) });
         }
       }
@@ -803,24 +825,6 @@ var People = class {
     this.#changed();
   }
 };
-
-// ../sdk/typescript/src/position.ts
-function later(one, other) {
-  const [a4, b] = [one, other].map((position) => position.split(".").map(Number));
-  for (let place = 0; place < 3; place += 1) {
-    const difference = (a4?.[place] ?? 0) - (b?.[place] ?? 0);
-    if (difference !== 0) {
-      return difference > 0 ? one : other;
-    }
-  }
-  return other;
-}
-
-// ../sdk/typescript/src/random.ts
-function randomId() {
-  const bytes2 = crypto.getRandomValues(new Uint8Array(16));
-  return Array.from(bytes2, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
 
 // ../sdk/typescript/src/store.ts
 var Store = class {
@@ -892,11 +896,226 @@ function guarded(call) {
   }
 }
 
+// ../sdk/typescript/src/transfer.ts
+var PIECE_BYTES = 64 * 1024;
+function sending(content, progress) {
+  return (url, attempt2, moved) => {
+    progress(0, content.size);
+    const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
+    return send(url, attempt2, content, (bytes2) => {
+      moved();
+      progress(bytes2, content.size);
+    });
+  };
+}
+function receiving(progress) {
+  return async (url, attempt2, moved) => {
+    const response = await fetch(url, attempt2);
+    if (!response.ok || !response.body) {
+      return response;
+    }
+    const total = Number(response.headers.get("content-length"));
+    let bytes2 = 0;
+    const counted = new TransformStream({
+      transform(piece, next) {
+        bytes2 += piece.length;
+        moved();
+        progress(bytes2, total);
+        next.enqueue(piece);
+      }
+    });
+    return new Response(response.body.pipeThrough(counted), response);
+  };
+}
+async function sendInBrowser(url, attempt2, content, sent2) {
+  const request = new XMLHttpRequest();
+  request.open(attempt2.method, url);
+  for (const [name, value] of Object.entries(attempt2.headers)) {
+    request.setRequestHeader(name, value);
+  }
+  request.upload.onprogress = ({ loaded }) => {
+    sent2(loaded);
+  };
+  attempt2.signal.addEventListener("abort", () => {
+    request.abort();
+  });
+  await new Promise((ended) => {
+    request.onloadend = ended;
+    request.send(content);
+  });
+  if (request.status === 0) {
+    throw new TypeError("the connection was lost");
+  }
+  const headers = new Headers();
+  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
+    headers.append(name, value);
+  }
+  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
+}
+function sendAsStream(url, attempt2, content, sent2) {
+  let bytes2 = 0;
+  const body = new ReadableStream({
+    async pull(stream) {
+      if (bytes2 === content.size || attempt2.signal.aborted) {
+        stream.close();
+        return;
+      }
+      const piece = new Uint8Array(await content.slice(bytes2, bytes2 + PIECE_BYTES).arrayBuffer());
+      bytes2 += piece.length;
+      stream.enqueue(piece);
+      sent2(bytes2);
+    }
+  });
+  const headers = { ...attempt2.headers, "content-length": String(content.size) };
+  const streamed = { duplex: "half", redirect: "error", window: null };
+  return fetch(url, { ...attempt2, ...streamed, headers, body });
+}
+
+// ../sdk/typescript/src/files.ts
+var LINKS_MAX = 1e3;
+var LINK_KEPT = 0.8;
+var LINK_KEPT_MAX_MS = 3e5;
+var SILENCE_MS = 1e4;
+var COPIED_BYTES_PER_MS = 5e3;
+var Files = class {
+  #quorate;
+  #links = /* @__PURE__ */ new Map();
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+    quorate.subscribe(() => {
+      this.#links.clear();
+    });
+  }
+  /** Resolves when a majority of the nodes has the file. If the node fails, the upload begins again at another. */
+  async upload(content, options = {}) {
+    const { name = content.name, signal } = options;
+    await content.slice(0, 1).arrayBuffer();
+    const answer = await this.#quorate.transfer(
+      "post",
+      "/v1/files",
+      { query: { name }, signal, headers: { "content-type": "application/octet-stream" } },
+      sending(content, progressOf(options)),
+      SILENCE_MS + Math.round(content.size / COPIED_BYTES_PER_MS)
+    );
+    return JSON.parse(await answer.text());
+  }
+  /** The whole file, in memory. To stream it, `fetch` its link. */
+  async download(id, options = {}) {
+    const { width, height, signal } = options;
+    const input = { path: { file: id }, query: { width, height }, signal };
+    return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
+  }
+  /** A URL for `<img>`, `<audio>` and `<video>`, at the node that answered last. It works for some minutes. */
+  async link(id, { width, height, fresh = false } = {}) {
+    const kept = this.#links.get(id);
+    const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());
+    const path = await (isGood ? kept : this.#ask(id)).path;
+    const size = Object.entries({ width, height }).map(
+      ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
+    );
+    return this.#quorate.node + path + size.join("");
+  }
+  #ask(id) {
+    const link = {
+      keptUntil: Infinity,
+      path: this.#quorate.post("/v1/files/{file}/link", { path: { file: id } }).then(
+        ({ url, expires_at }) => {
+          const now = Date.now();
+          link.keptUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_KEPT, LINK_KEPT_MAX_MS);
+          return url;
+        },
+        (error) => {
+          link.keptUntil = 0;
+          throw error;
+        }
+      )
+    };
+    this.#links.delete(id);
+    this.#links.set(id, link);
+    if (this.#links.size > LINKS_MAX) {
+      const [oldest = ""] = this.#links.keys();
+      this.#links.delete(oldest);
+    }
+    return link;
+  }
+};
+function progressOf({ onProgress }) {
+  return (bytes2, total) => {
+    guarded(() => onProgress?.(bytes2, total));
+  };
+}
+
+// ../sdk/typescript/src/notifications.ts
+var Notifications = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  rules() {
+    return this.#quorate.get("/v1/me/notifications");
+  }
+  /** Replaces the rules, for all devices. */
+  async setRules(rules) {
+    await this.#quorate.put("/v1/me/notifications", { body: rules });
+  }
+  /** The `applicationServerKey` for `pushManager.subscribe()`. */
+  async publicKey() {
+    return (await this.#quorate.get("/v1/push/key")).public_key;
+  }
+  async devices() {
+    return (await this.#quorate.get("/v1/me/devices")).devices;
+  }
+  /** Notifies a web hook or a browser. `device` is a name of your choice; it replaces what had this name. */
+  async setDevice(device, target) {
+    const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
+    await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
+  }
+  async removeDevice(device, options = {}) {
+    await this.#quorate.delete("/v1/me/devices/{device}/push", { ...options, path: { device } });
+  }
+};
+function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
+  if (endpoint === void 0 || p256dh === void 0 || auth === void 0) {
+    throw new TypeError("a device needs { url }, or what toJSON() of a PushSubscription gives");
+  }
+  return { endpoint, keys: { p256dh, auth } };
+}
+
+// ../sdk/typescript/src/position.ts
+function later(one, other) {
+  const [a4, b] = [one, other].map((position) => position.split(".").map(Number));
+  for (let place = 0; place < 3; place += 1) {
+    const difference = (a4?.[place] ?? 0) - (b?.[place] ?? 0);
+    if (difference !== 0) {
+      return difference > 0 ? one : other;
+    }
+  }
+  return other;
+}
+
+// ../sdk/typescript/src/random.ts
+function randomId() {
+  const bytes2 = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes2, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+// ../sdk/typescript/src/search.ts
+async function search(quorate, q, options) {
+  const { before, after, signal, ...rest } = options;
+  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
+}
+function timeOf(time) {
+  return time instanceof Date ? time.toISOString() : time;
+}
+
 // ../sdk/typescript/src/transport.ts
 var GRACE_MS = 500;
 var REQUEST_TIMEOUT_MAX_MS = 6e4;
 var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
 var ABOUT_ONE_NODE = ["no_leader", "not_ready", "shutting_down"];
+var TRANSFERS_MAX = 5;
 var Transport = class {
   #nodes;
   #random;
@@ -910,6 +1129,10 @@ var Transport = class {
       headers: response.headers,
       text: await response.text()
     }));
+  }
+  /** As `call`, for an answer that need not be text. */
+  async blob(request, times, signal) {
+    return this.#perform(request, times, signal, (response) => response.blob());
   }
   /** An answer that goes on: only its beginning has to come in time. */
   async open(request, times, signal) {
@@ -929,12 +1152,14 @@ var Transport = class {
     });
   }
   async #perform(request, { deadlineMs, attemptMs }, signal, take) {
-    const deadline = performance.now() + deadlineMs;
+    let deadline = performance.now() + deadlineMs;
+    let transfers = 0;
     let uncertain = false;
     let throttled = 0;
     let pauseMs = 0;
     let last = { detail: "" };
     for (; ; ) {
+      signal?.throwIfAborted();
       const { node, waitMs } = this.#nodes.choose(performance.now());
       const leftMs = deadline - performance.now();
       pauseMs = Math.max(pauseMs, waitMs);
@@ -951,7 +1176,14 @@ var Transport = class {
         continue;
       }
       const budgetMs = Math.min(attemptMs + GRACE_MS, leftMs);
-      const outcome = await this.#attempt(node, request, budgetMs, signal, take);
+      const began = performance.now();
+      let movedAt = began;
+      const outcome = await this.#attempt(node, request, budgetMs, signal, take, () => {
+        movedAt = performance.now();
+      });
+      if (movedAt > began && transfers++ < TRANSFERS_MAX) {
+        deadline += movedAt - began;
+      }
       if ("answer" in outcome) {
         this.#nodes.served(node);
         return outcome.answer;
@@ -972,23 +1204,32 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, budgetMs, signal, take) {
+  async #attempt(node, request, budgetMs, signal, take, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
       abort.abort();
     };
     signal?.addEventListener("abort", stop, { once: true });
-    const timer = setTimeout(stop, budgetMs);
+    let timer = setTimeout(stop, budgetMs);
+    const goOn = () => {
+      if (!abort.signal.aborted) {
+        clearTimeout(timer);
+        timer = setTimeout(stop, budgetMs);
+        moved();
+      }
+    };
     try {
-      const response = await fetch(node.url + request.path, {
+      const url = node.url + request.path;
+      const attempt2 = {
         method: request.method,
         headers: { ...request.headers, "request-timeout-ms": String(nodeTimeMs(budgetMs)) },
         body: request.body ?? null,
         cache: "no-store",
         credentials: "omit",
         signal: abort.signal
-      });
+      };
+      const response = await (request.transfer ? request.transfer(url, attempt2, goOn) : fetch(url, attempt2));
       if (response.ok) {
         return { answer: await take(response, stop, node) };
       }
@@ -1004,6 +1245,9 @@ var Transport = class {
       const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
       return { again: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
+      if (request.transfer) {
+        stop();
+      }
       clearTimeout(timer);
       signal?.removeEventListener("abort", stop);
     }
@@ -1058,6 +1302,7 @@ var PROLONG_AFTER = 0.8;
 var PROLONG_PAUSE_MIN_MS = 1e3;
 var TIMER_MAX_MS = 2 ** 31 - 1;
 var WITHOUT_KEY = [
+  "/v1/files/{file}/link",
   "/v1/presence",
   "/v1/receipts",
   "/v1/rooms/{room}/receipts",
@@ -1067,6 +1312,8 @@ var WITHOUT_KEY = [
   "/v1/sessions/current"
 ];
 var Quorate = class extends Store {
+  files = new Files(this);
+  notifications = new Notifications(this);
   #options;
   #times;
   #nodes;
@@ -1152,6 +1399,16 @@ var Quorate = class extends Store {
   }
   delete(path, ...input) {
     return this.#call("delete", path, input);
+  }
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words, options = {}) {
+    return search(this, words, options);
+  }
+  /** @internal A call that moves a file. A node may be silent for `moreMs` longer than in other calls. */
+  transfer(method, path, input, transfer, moreMs) {
+    const request = { ...this.#request(method, path, input, void 0), transfer };
+    const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
+    return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
   }
   /** @internal The beginning of an endless answer. */
   openStream(path, signal) {
@@ -1331,7 +1588,7 @@ function edited(message, { rev, text, edited_at, mentions }) {
   return { ...message, rev, text, edited_at, mentions };
 }
 function redacted(message, { rev, redacted_at }) {
-  const gone = { text: void 0, mentions: void 0, attributes: void 0 };
+  const gone = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
   return { ...message, ...gone, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
 }
 function reacted(message, event, me) {
@@ -1369,18 +1626,23 @@ var Outbox = class {
     if (this.#messages.length === 0) {
       return this.#messages;
     }
-    const keys = new Set(arrived.map(({ key }) => key));
-    return this.#messages.filter(({ key }) => !keys.has(key));
+    const keys2 = new Set(arrived.map(({ key }) => key));
+    return this.#messages.filter(({ key }) => !keys2.has(key));
   }
   /** Resolves when the store has the message, or when it has failed. */
-  add(message) {
+  add({ files, text = "", ...message }) {
     if (this.#messages.length >= WAITING_MAX) {
       throw new RangeError(`${WAITING_MAX} messages wait already`);
     }
-    JSON.stringify(message);
+    JSON.stringify([text, message]);
     const client_id = message.client_id ?? randomId();
     const pending = {
       ...message,
+      text,
+      ...files && files.length > 0 && {
+        files: files.filter((file) => typeof file !== "string"),
+        fileIds: files.map((file) => typeof file === "string" ? file : file.id)
+      },
       client_id,
       state: "pending",
       key: keyOf(client_id),
@@ -1472,8 +1734,11 @@ var Outbox = class {
     }
   }
   #stored(message, sent2) {
-    const { status: _3, ...known } = sent2;
-    return stored({ kind: "text", ...bodyOf(message), ...known, sender_id: this.#room.me().id }, this.#room.me());
+    const { status: _3, ...known2 } = sent2;
+    return stored(
+      { kind: "text", ...bodyOf(message), files: message.files, ...known2, sender_id: this.#room.me().id },
+      this.#room.me()
+    );
   }
   #settle(clientId, message) {
     this.#settled.get(clientId)?.(message);
@@ -1503,8 +1768,8 @@ function again(message) {
   return { ...rest, state: "pending" };
 }
 function bodyOf(message) {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
 }
 
 // ../sdk/typescript/src/receipts.ts
@@ -2527,6 +2792,16 @@ var Chat = class extends Store {
   get invitations() {
     return this.#invitations;
   }
+  get files() {
+    return this.quorate.files;
+  }
+  get notifications() {
+    return this.quorate.notifications;
+  }
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words, options) {
+    return this.quorate.search(words, options);
+  }
   /** A room in memory. */
   room(name) {
     return this.#rooms.get(name);
@@ -2793,6 +3068,58 @@ function storage(kind) {
 var onDevice = storage("localStorage");
 var inTab = storage("sessionStorage");
 
+// src/files/texts.ts
+var en = {
+  attach: "Attach files",
+  attached: "Attached files",
+  dropHere: "Drop files to attach them",
+  detach: (name) => `Remove ${name}`,
+  uploading: (name) => `Uploading ${name}`,
+  sentAfterUpload: "The message is sent when the files are uploaded.",
+  uploadsFailed: "Try the failed files again, or remove them.",
+  tooManyFiles: (max) => `A message can have up to ${max} files.`,
+  fileTooLarge: "This file is larger than the server permits.",
+  fileQuota: "You have no room for more files.",
+  fileUnreadable: "This is a folder, or a file that cannot be read.",
+  file: "File",
+  download: (name) => `Download ${name}`,
+  notShown: "This file cannot be shown here.",
+  voice: "Voice message",
+  record: "Record a voice message",
+  recording: "Recording",
+  stopRecording: "Stop recording",
+  discardRecording: "Discard the recording",
+  noMicrophone: "There is no microphone, or this page may not use it.",
+  chooseAvatar: "Choose a picture",
+  removeAvatar: "Remove the picture",
+  notAPicture: "Choose a JPEG, PNG, WebP or GIF picture."
+};
+var zh = {
+  attach: "添加附件",
+  attached: "附件",
+  dropHere: "松开即可添加文件",
+  detach: (name) => `移除 ${name}`,
+  uploading: (name) => `正在上传 ${name}`,
+  sentAfterUpload: "文件上传完成后会自动发送。",
+  uploadsFailed: "请重试或移除上传失败的文件。",
+  tooManyFiles: (max) => `每条消息最多 ${max} 个文件。`,
+  fileTooLarge: "文件大小超过了服务器的限制。",
+  fileQuota: "你的文件存储空间已满。",
+  fileUnreadable: "这是文件夹，或者文件无法读取。",
+  file: "文件",
+  download: (name) => `下载 ${name}`,
+  notShown: "无法在这里显示此文件。",
+  voice: "语音消息",
+  record: "录制语音消息",
+  recording: "正在录音",
+  stopRecording: "结束录音",
+  discardRecording: "放弃录音",
+  noMicrophone: "没有麦克风，或者此页面无权使用麦克风。",
+  chooseAvatar: "选择头像",
+  removeAvatar: "移除头像",
+  notAPicture: "请选择 JPEG、PNG、WebP 或 GIF 图片。"
+};
+
 // src/live.ts
 function useStore(store) {
   const [, changed] = p2((count) => count + 1, 0);
@@ -2818,6 +3145,9 @@ var Live = class {
       tell();
     }
   }
+  get isWatched() {
+    return this.#listeners.size > 0;
+  }
   subscribe = (listener) => {
     this.#listeners.add(listener);
     return () => {
@@ -2828,8 +3158,8 @@ var Live = class {
 function memo(component) {
   class Memo extends x {
     shouldComponentUpdate(next) {
-      const keys = Object.keys({ ...this.props, ...next });
-      return keys.some((key) => this.props[key] !== next[key]);
+      const keys2 = Object.keys({ ...this.props, ...next });
+      return keys2.some((key) => this.props[key] !== next[key]);
     }
     render() {
       return k(component, this.props);
@@ -2838,10 +3168,91 @@ function memo(component) {
   return Memo;
 }
 
+// src/push/texts.ts
+var en2 = {
+  notifications: "Notifications",
+  notifyOf: "Notify me of",
+  levels: { all: "All messages", mentions: "Mentions and direct messages", nothing: "Nothing" },
+  quietHours: "Quiet hours",
+  quietFrom: "From",
+  quietTo: "Until",
+  timeZone: "Time zone",
+  sameTimes: "Quiet hours need two different times.",
+  saved: "Saved for all your devices.",
+  onThisDevice: "On this device",
+  notify: "While this page is open",
+  pushHere: "When it is closed, through the browser's push service",
+  notifyRefused: "Your browser does not permit notifications from this page.",
+  noPush: "This needs https, and a browser with web push.",
+  pushFailed: "The browser could not subscribe at its push service."
+};
+var zh2 = {
+  notifications: "通知",
+  notifyOf: "通知范围",
+  levels: { all: "所有消息", mentions: "提到我的消息和私信", nothing: "不通知" },
+  quietHours: "免打扰时段",
+  quietFrom: "开始",
+  quietTo: "结束",
+  timeZone: "时区",
+  sameTimes: "开始时间和结束时间不能相同。",
+  saved: "已保存，对你的所有设备生效。",
+  onThisDevice: "在此设备上",
+  notify: "页面打开时通知",
+  pushHere: "页面关闭后，通过浏览器的推送服务通知",
+  notifyRefused: "浏览器不允许此页面发送通知。",
+  noPush: "需要 https，并且浏览器支持网页推送。",
+  pushFailed: "浏览器无法订阅推送服务。"
+};
+
+// src/search/texts.ts
+var en3 = {
+  search: "Search messages",
+  searchHere: "Search in this room",
+  searchHint: 'Type words, or "a phrase" in quotes.',
+  filters: "Filters",
+  inRoom: "Room",
+  allRooms: "All rooms",
+  fromSender: "Sender (user name)",
+  firstDay: "First day",
+  lastDay: "Last day",
+  order: "Order",
+  bestFirst: "Best first",
+  newestFirst: "Newest first",
+  results: "Results",
+  resultCount: (count) => count === 1 ? "1 message is shown." : `${count} messages are shown.`,
+  moreResults: "Show more",
+  narrowSearch: "There are more. Add words or filters to find them.",
+  incomplete: "The server could not search everything yet, so some messages may be missing.",
+  messageGone: "This message is no longer there."
+};
+var zh3 = {
+  search: "搜索消息",
+  searchHere: "在此聊天室中搜索",
+  searchHint: '输入关键词，或用引号搜索"完整短语"。',
+  filters: "筛选",
+  inRoom: "聊天室",
+  allRooms: "所有聊天室",
+  fromSender: "发送者（用户名）",
+  firstDay: "开始日期",
+  lastDay: "结束日期",
+  order: "排序",
+  bestFirst: "最相关",
+  newestFirst: "最新",
+  results: "搜索结果",
+  resultCount: (count) => `已显示 ${count} 条消息。`,
+  moreResults: "显示更多",
+  narrowSearch: "还有更多结果，请增加关键词或筛选条件。",
+  incomplete: "服务器暂时未能搜索全部消息，结果可能不完整。",
+  messageGone: "这条消息已不存在。"
+};
+
 // src/texts.ts
-var en = {
+var en4 = {
   /** How the language calls itself. */
   language: "English",
+  ...en,
+  ...en3,
+  ...en2,
   // Sign in
   welcome: "Chat that stays up when a server goes down.",
   userName: "User name",
@@ -2949,12 +3360,11 @@ var en = {
   settings: "Settings",
   displayName: "Name that others see",
   languageLabel: "Language",
-  notify: "Notify me of mentions and direct messages",
-  notifyRefused: "Your browser does not permit notifications from this page.",
   signOut: "Sign out",
   help: "Keyboard shortcuts",
   shortcuts: [
     ["Ctrl K", "Find rooms and people"],
+    ["Ctrl Shift F", "Search messages"],
     ["Alt ↑, Alt ↓", "Previous room, next room"],
     ["↑ ↓", "Move in lists: rooms, messages, emoji"],
     ["Shift Tab", "From the text field to the messages. Tab leads to what you can do with one"],
@@ -3017,8 +3427,11 @@ var en = {
   changes: "Changes of the nodes",
   clusterFailed: "The state of the cluster could not be read."
 };
-var zh = {
+var zh4 = {
   language: "中文",
+  ...zh,
+  ...zh3,
+  ...zh2,
   welcome: "服务器宕机，聊天不断。",
   userName: "用户名",
   password: "密码",
@@ -3120,12 +3533,11 @@ var zh = {
   settings: "设置",
   displayName: "显示名称",
   languageLabel: "语言",
-  notify: "有人提到我或私信我时通知我",
-  notifyRefused: "浏览器不允许此页面发送通知。",
   signOut: "退出登录",
   help: "键盘快捷键",
   shortcuts: [
     ["Ctrl K", "查找聊天室和联系人"],
+    ["Ctrl Shift F", "搜索消息"],
     ["Alt ↑、Alt ↓", "上一个、下一个聊天室"],
     ["↑ ↓", "在聊天室、消息和表情列表中移动"],
     ["Shift Tab", "从输入框回到消息；再按 Tab 可选择对消息的操作"],
@@ -3186,7 +3598,7 @@ var zh = {
   changes: "节点变更",
   clusterFailed: "无法读取集群状态。"
 };
-var languages = { en, zh };
+var languages = { en: en4, zh: zh4 };
 var KEY = "quorate.language";
 function languageOf(name) {
   return name?.startsWith("zh") ? "zh" : "en";
@@ -3272,6 +3684,10 @@ var paths = {
   cluster: "M4 4h16v6H4zM4 14h16v6H4zM7.5 7v.1M7.5 17v.1",
   help: "M9 9c0-4 6.5-4 6.5 0 0 2.5-3.5 2.5-3.5 5.5M12 18.5v.1",
   down: "M12 5v14M6 13l6 6 6-6",
+  attach: "M17 8v8a5 5 0 0 1-10 0V6.5a3.3 3.3 0 0 1 6.6 0V16a1.6 1.6 0 0 1-3.2 0V8",
+  download: "M12 4v11M7 10l5 5 5-5M5 20h14",
+  microphone: "M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0zM6 11a6 6 0 0 0 12 0M12 17v4",
+  stop: "M6 6h12v12H6z",
   muted: "M4 4l16 16M6 16h9M18 16c-2-2-2-4-2-6a4 4 0 0 0-6-3.5M8 9c0 3 0 5-2 7M10 19c1 1.5 3 1.5 4 0"
 };
 function Icon({ name }) {
@@ -3301,49 +3717,69 @@ var Metrics = class {
   }
 };
 
-// src/route.ts
+// src/address.ts
 function hrefOf(route) {
   switch (route.page) {
     case "home":
       return "#/";
     case "cluster":
       return "#/cluster";
-    case "room":
-      return `#/room/${encodeURIComponent(route.room)}${route.side === void 0 ? "" : `/${route.side}`}`;
+    case "search":
+      return `#/search${queryOf(route.question ?? {})}`;
+    case "room": {
+      const side = route.side === void 0 ? "" : `/${route.side}`;
+      return `#/room/${encodeURIComponent(route.room)}${side}${queryOf({ at: String(route.at ?? "") })}`;
+    }
   }
 }
-function parseRoute(hash) {
-  const [, page, name, side] = hash.split("/");
+function parseRoute(hash2) {
+  const [path = "", query] = hash2.split("?");
+  const [, page, name, side] = path.split("/");
+  const values = Object.fromEntries(new URLSearchParams(query));
   if (page === "cluster") {
     return { page };
+  }
+  if (page === "search") {
+    return { page, question: values };
   }
   if (page !== "room" || !name) {
     return { page: "home" };
   }
   try {
-    return { page, room: decodeURIComponent(name), side: parseSide(side) };
+    return { page, room: decodeURIComponent(name), side: parseSide(side), at: parseSeq(values.at) };
   } catch {
     return { page: "home" };
   }
 }
-function parseSide(text = "") {
-  return text === "people" || text === "threads" ? text : /^\d+$/.test(text) ? Number(text) : void 0;
+function queryOf(values) {
+  const query = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
+  return query === "" ? "" : `?${query}`;
 }
+function parseSide(text = "") {
+  return text === "people" || text === "threads" ? text : parseSeq(text);
+}
+function parseSeq(text = "") {
+  return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : void 0;
+}
+
+// src/route.ts
+var hash = new Live(location.hash);
+addEventListener("hashchange", () => {
+  hash.value = location.hash;
+});
 function go(route) {
   location.hash = hrefOf(route);
 }
+function replace(route) {
+  hash.value = hrefOf(route);
+  try {
+    history.replaceState(null, "", hash.value);
+  } catch {
+  }
+}
 function useRoute() {
-  const [hash, setHash] = s2(location.hash);
-  y2(() => {
-    const look = () => {
-      setHash(location.hash);
-    };
-    addEventListener("hashchange", look);
-    return () => {
-      removeEventListener("hashchange", look);
-    };
-  }, []);
-  return parseRoute(hash);
+  useStore(hash);
+  return parseRoute(hash.value);
 }
 
 // src/time.ts
@@ -3359,7 +3795,7 @@ function format(date, options) {
   }
   return found.format(date);
 }
-function timeOf(at) {
+function timeOf2(at) {
   return format(new Date(at), { hour: "2-digit", minute: "2-digit" });
 }
 function secondOf(at) {
@@ -3385,7 +3821,7 @@ function shortly(at, now = /* @__PURE__ */ new Date()) {
   const date = new Date(at);
   const days = daysAgo(date, now);
   if (days <= 0) {
-    return timeOf(at);
+    return timeOf2(at);
   }
   return days < 7 ? format(date, { weekday: "short" }) : format(date, { month: "short", day: "numeric" });
 }
@@ -3669,6 +4105,38 @@ function Confirm({ question, yes, act }) {
   ] }) });
 }
 
+// src/files/describe.ts
+var PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
+var UNITS2 = ["B", "kB", "MB", "GB"];
+function kindOf({ type }) {
+  if (type.startsWith("video/")) {
+    return "video";
+  }
+  return type.startsWith("audio/") ? "audio" : PICTURES.includes(type) ? "picture" : "other";
+}
+function fileName({ name = t3.file }) {
+  return name.replace(/\p{Bidi_Control}/gu, "");
+}
+function sizeOf(bytes2) {
+  const power = Math.max(
+    UNITS2.findLastIndex((_3, index) => bytes2 >= 1e3 ** index),
+    0
+  );
+  return `${(bytes2 / 1e3 ** power).toLocaleString(language.value, { maximumFractionDigits: 1 })} ${UNITS2[power]}`;
+}
+function gistOf({ text = "", files = [] }) {
+  return text === "" ? files.map(fileName).join(", ") : text;
+}
+function explainUpload(error) {
+  if (error instanceof QuorateError && error.status === 413) {
+    return t3.fileTooLarge;
+  }
+  if (error instanceof QuorateError && error.code === "conflict") {
+    return t3.fileQuota;
+  }
+  return error instanceof DOMException ? t3.fileUnreadable : explain(error);
+}
+
 // src/notices.tsx
 var CALM_MS = 2500;
 var SHOWN_MS = 6e3;
@@ -3728,11 +4196,13 @@ function Notices() {
 function Announcer({ open: open2 }) {
   const [said, setSaid] = s2([]);
   y2(
-    () => chat.on("message", ({ room: name, seq, sender, sender_id, text, mentions }) => {
+    () => chat.on("message", (message) => {
+      const { room: name, seq, sender, sender_id, mentions } = message;
+      const text = gistOf(message);
       const me = chat.me;
       const isCalled = me !== void 0 && (mentions === "room" || mentions?.includes(me.user) === true);
       const room = chat.room(name);
-      if (text === void 0 || sender_id === me?.id || !room || name !== open2 && !isCalled) {
+      if (text === "" || sender_id === me?.id || !room || name !== open2 && !isCalled) {
         return;
       }
       const who = nameOf(sender_id, sender);
@@ -3744,18 +4214,93 @@ function Announcer({ open: open2 }) {
   return /* @__PURE__ */ a3("div", { class: "only-heard", role: "log", "aria-live": "polite", children: said.map(({ key, text }) => /* @__PURE__ */ a3("p", { children: text }, key)) });
 }
 
+// src/files/link.ts
+var RENEWALS_MAX = 3;
+var RENEWALS_MS = 6e4;
+var RENEWAL_PAUSE_MS = 1e3;
+function useLink(id, element, size = {}) {
+  const [url, setUrl] = s2(void 0);
+  const [hasFailed, setHasFailed] = s2(false);
+  const renewals = _2([]);
+  const pause = _2(void 0);
+  const ask = (fresh) => {
+    chat.files.link(id, { ...size, fresh }).then(setUrl, () => {
+      setHasFailed(true);
+    });
+  };
+  const renew = () => {
+    const now = Date.now();
+    renewals.current = [...renewals.current.filter((at) => at > now - RENEWALS_MS), now];
+    setUrl(void 0);
+    clearTimeout(pause.current);
+    if (renewals.current.length > RENEWALS_MAX) {
+      setHasFailed(true);
+    } else {
+      pause.current = setTimeout(ask, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
+    }
+  };
+  const retry = () => {
+    renewals.current = [];
+    setHasFailed(false);
+    setUrl(void 0);
+    ask(true);
+  };
+  y2(() => {
+    const watcher = new IntersectionObserver(
+      (entries) => {
+        if (entries.some(({ isIntersecting }) => isIntersecting)) {
+          watcher.disconnect();
+          ask(false);
+        }
+      },
+      { root: element.current?.closest(".scrolls"), rootMargin: "600px" }
+    );
+    if (element.current) {
+      watcher.observe(element.current);
+    }
+    return () => {
+      clearTimeout(pause.current);
+      watcher.disconnect();
+    };
+  }, []);
+  y2(() => {
+    if (!hasFailed) {
+      return;
+    }
+    let before = chat.status;
+    return chat.subscribe(() => {
+      if (before !== "online" && chat.status === "online") {
+        retry();
+      }
+      before = chat.status;
+    });
+  }, [hasFailed]);
+  return { url, hasFailed, renew, retry };
+}
+
+// src/files/thumbnail.tsx
+var SIZE = { width: 128, height: 128 };
+function Thumbnail({ id }) {
+  const box = _2(null);
+  const { url, renew } = useLink(id, box, SIZE);
+  return /* @__PURE__ */ a3("span", { ref: box, class: "thumbnail", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", onError: renew }) });
+}
+
 // src/avatar.tsx
 var GOLDEN_ANGLE = 137.5;
 function initials(name) {
   const words = name.split(/[\s_.-]+/u).filter((word2) => word2 !== "");
   return words.slice(0, 2).map((word2) => /^./su.exec(word2)?.[0] ?? "").join("").toUpperCase();
 }
-function Face({ id, name, isRoom = false }) {
-  return /* @__PURE__ */ a3("span", { class: isRoom ? "face is-room" : "face", style: { "--hue": String(id * GOLDEN_ANGLE % 360) }, "aria-hidden": true, children: initials(name) });
+function Face({ id, name, isRoom = false, avatar }) {
+  return /* @__PURE__ */ a3("span", { class: isRoom ? "face is-room" : "face", style: { "--hue": String(id * GOLDEN_ANGLE % 360) }, "aria-hidden": true, children: [
+    initials(name),
+    avatar !== void 0 && !avatar.includes("://") && /* @__PURE__ */ a3(Thumbnail, { id: avatar }, avatar)
+  ] });
 }
 function PersonFace({ user, fallback = "?" }) {
   const person = user === void 0 ? void 0 : chat.person(user);
-  return /* @__PURE__ */ a3(Face, { id: person?.id ?? 0, name: person?.display_name ?? fallback });
+  return /* @__PURE__ */ a3(Face, { id: person?.id ?? 0, name: person?.display_name ?? fallback, avatar: person?.avatar });
 }
 function RoomFace({ room }) {
   return /* @__PURE__ */ a3("span", { class: "with-presence", children: room.peer === void 0 ? /* @__PURE__ */ a3(Face, { id: room.summary.id, name: titleOf(room), isRoom: true }) : /* @__PURE__ */ a3($, { children: [
@@ -3804,6 +4349,527 @@ function typed(form, name) {
 function focusField(field = document.querySelector("main .composer textarea")) {
   if (!isTouched()) {
     field?.focus();
+  }
+}
+
+// src/files/attachments.ts
+var FILES_MAX = 10;
+var UPLOADS_MAX = 2;
+var places = /* @__PURE__ */ new Map();
+var uploads = 0;
+var keys = 0;
+var Attachments = class _Attachments extends Live {
+  /** The user has sent the message, and it waits for its files. */
+  isDue = false;
+  /** Sends the message with the text that it has now. */
+  send;
+  /** Set while a voice message is being recorded. */
+  stopRecording;
+  static of(place) {
+    const attachments = places.get(place) ?? new _Attachments([]);
+    places.set(place, attachments);
+    return attachments;
+  }
+  /** The place is no longer shown. */
+  static leave(place) {
+    const attachments = places.get(place);
+    queueMicrotask(() => {
+      if (attachments?.value.length === 0 && !attachments.isWatched) {
+        places.delete(place);
+      }
+    });
+  }
+  get isFull() {
+    return this.value.length >= FILES_MAX;
+  }
+  add(files) {
+    this.keepBack();
+    for (const content of files) {
+      if (this.isFull) {
+        say(t3.tooManyFiles(FILES_MAX));
+        break;
+      }
+      this.value = [...this.value, { key: keys++, content, abort: new AbortController(), state: "waiting", bytes: 0 }];
+    }
+    _Attachments.#uploadNext();
+  }
+  remove(attachment) {
+    attachment.abort.abort();
+    this.isDue = false;
+    this.value = this.value.filter((one) => one !== attachment);
+  }
+  /** The message is a draft again. */
+  keepBack() {
+    this.isDue = false;
+    this.value = [...this.value];
+  }
+  retry(attachment) {
+    this.#change(attachment, { state: "waiting", bytes: 0 });
+    _Attachments.#uploadNext();
+  }
+  /** Hands over the files. Undefined if some are not stored: `send` is called when they are, unless one fails. */
+  take() {
+    if (this.stopRecording) {
+      this.stopRecording();
+      this.keepBack();
+      return void 0;
+    }
+    const files = this.value.flatMap(({ file }) => file ?? []);
+    const isReady = files.length === this.value.length;
+    const hasFailed = this.value.some(({ state }) => state === "failed");
+    if (hasFailed) {
+      say(t3.uploadsFailed);
+    }
+    this.isDue = !isReady && !hasFailed;
+    this.value = isReady ? [] : this.value;
+    return isReady ? files : void 0;
+  }
+  static #uploadNext() {
+    for (const attachments of places.values()) {
+      for (const attachment of attachments.value) {
+        if (attachment.state === "waiting" && uploads < UPLOADS_MAX) {
+          void attachments.#upload(attachment);
+        }
+      }
+    }
+  }
+  async #upload(attachment) {
+    uploads += 1;
+    this.#change(attachment, { state: "uploading" });
+    try {
+      const file = await chat.files.upload(attachment.content, {
+        signal: attachment.abort.signal,
+        onProgress: (bytes2) => {
+          this.#change(attachment, { bytes: bytes2 });
+        }
+      });
+      this.#change(attachment, { state: "stored", file });
+    } catch (error) {
+      this.#change(attachment, { state: "failed", error });
+    }
+    uploads -= 1;
+    _Attachments.#uploadNext();
+    if (this.isDue) {
+      this.send?.();
+    }
+  }
+  #change(attachment, change) {
+    Object.assign(attachment, change);
+    this.value = [...this.value];
+  }
+};
+function hasAttachments() {
+  return [...places.values()].some(({ value }) => value.length > 0);
+}
+chat.subscribe(() => {
+  if (!chat.me) {
+    for (const attachments of places.values()) {
+      for (const attachment of attachments.value) {
+        attachments.remove(attachment);
+      }
+    }
+    places.clear();
+  }
+});
+
+// src/files/shown.tsx
+var SIDE = 320;
+function MessageFiles({ files }) {
+  const views = { picture: Picture, audio: Player, video: Player, other: Download };
+  return /* @__PURE__ */ a3("div", { class: "files", children: files.map((file, index) => k(views[kindOf(file)], { key: `${index}/${file.id}`, file })) });
+}
+function Picture({ file }) {
+  const box = _2(null);
+  const { width = SIDE, height = SIDE } = file;
+  const { url, hasFailed, renew, retry } = useLink(file.id, box, { width: 2 * SIDE, height: 2 * SIDE });
+  if (hasFailed) {
+    return /* @__PURE__ */ a3(NotShown, { file, retry });
+  }
+  const scale = Math.min(SIDE / width, SIDE / height, 1);
+  return /* @__PURE__ */ a3(
+    "button",
+    {
+      ref: box,
+      class: "picture",
+      type: "button",
+      "aria-label": fileName(file),
+      style: { width: `${width * scale}px`, aspectRatio: `${width} / ${height}`, maxHeight: `${SIDE}px` },
+      onClick: () => {
+        open(/* @__PURE__ */ a3(WholePicture, { file }, file.id));
+      },
+      children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", draggable: false, onError: renew })
+    }
+  );
+}
+function WholePicture({ file }) {
+  const box = _2(null);
+  const { url, hasFailed, renew, retry } = useLink(file.id, box);
+  return /* @__PURE__ */ a3(Dialog, { title: fileName(file), children: [
+    /* @__PURE__ */ a3("div", { ref: box, class: "whole-picture", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: fileName(file), onError: renew }) }),
+    hasFailed ? /* @__PURE__ */ a3(NotShown, { file, retry }) : /* @__PURE__ */ a3(Download, { file })
+  ] });
+}
+function Player({ file, isBare = false }) {
+  const box = _2(null);
+  const { url, hasFailed, renew, retry } = useLink(file.id, box);
+  const left = _2(void 0);
+  d2(() => {
+    const player = box.current?.querySelector("audio, video");
+    if (player && url !== void 0) {
+      player.defaultPlaybackRate = player.playbackRate;
+      player.src = url;
+    }
+  }, [url]);
+  if (hasFailed) {
+    return /* @__PURE__ */ a3(NotShown, { file, retry });
+  }
+  const move = (player) => {
+    left.current ??= { time: player.currentTime, isPlaying: !player.paused };
+    renew();
+  };
+  const check = ({ currentTarget: player }) => {
+    const before = player.getAttribute("src");
+    chat.files.link(file.id).then(
+      (present) => {
+        const isStuck = player.readyState < player.HAVE_FUTURE_DATA && player.getAttribute("src") === before;
+        if (isStuck && before !== null && present !== before) {
+          move(player);
+        }
+      },
+      () => void 0
+    );
+  };
+  const properties = {
+    controls: true,
+    preload: "metadata",
+    "aria-label": fileName(file),
+    onWaiting: check,
+    onStalled: check,
+    onError: ({ currentTarget }) => {
+      move(currentTarget);
+    },
+    onLoadedMetadata: ({ currentTarget: player }) => {
+      if (left.current) {
+        player.currentTime = left.current.time;
+        if (left.current.isPlaying) {
+          player.play().catch(() => void 0);
+        }
+        left.current = void 0;
+      }
+    }
+  };
+  return /* @__PURE__ */ a3("div", { ref: box, class: "player", children: [
+    kindOf(file) === "audio" ? /* @__PURE__ */ a3("audio", { ...properties }) : /* @__PURE__ */ a3("video", { ...properties, playsInline: true }),
+    !isBare && /* @__PURE__ */ a3(Download, { file })
+  ] });
+}
+function NotShown({ file, retry }) {
+  return /* @__PURE__ */ a3("div", { children: [
+    /* @__PURE__ */ a3(Download, { file }),
+    /* @__PURE__ */ a3("small", { children: [
+      t3.notShown,
+      " ",
+      /* @__PURE__ */ a3("button", { class: "link", type: "button", onClick: retry, children: t3.retry })
+    ] })
+  ] });
+}
+function Download({ file }) {
+  const name = fileName(file);
+  const save = async () => {
+    const href = await chat.files.link(file.id, { fresh: true });
+    Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noreferrer" }).click();
+  };
+  return /* @__PURE__ */ a3(
+    "button",
+    {
+      class: "download",
+      type: "button",
+      "aria-label": t3.download(`${name} ${sizeOf(file.bytes)}`),
+      title: name,
+      onClick: () => void attempt(save),
+      children: [
+        /* @__PURE__ */ a3(Icon, { name: "download" }),
+        /* @__PURE__ */ a3("span", { class: "file-name", children: name }),
+        " ",
+        /* @__PURE__ */ a3("small", { children: sizeOf(file.bytes) })
+      ]
+    }
+  );
+}
+
+// src/files/attach.tsx
+var hasFiles = (event) => event.dataTransfer?.types.includes("Files") === true;
+addEventListener("dragover", (event) => {
+  if (event.dataTransfer && hasFiles(event) && !event.defaultPrevented) {
+    event.preventDefault();
+    event.dataTransfer.dropEffect = "none";
+  }
+});
+function useAttachments(place) {
+  const attachments = Attachments.of(place);
+  useStore(attachments);
+  d2(
+    () => () => {
+      Attachments.leave(place);
+    },
+    [place]
+  );
+  return attachments;
+}
+function Attach({ attachments, field }) {
+  const chooser = _2(null);
+  const [isOver, setIsOver] = s2(false);
+  const add = (files) => {
+    attachments.add(files ?? []);
+    focusField(field.current);
+  };
+  d2(() => {
+    const area = chooser.current?.closest("main, aside");
+    const listening = new AbortController();
+    const { signal } = listening;
+    const drag = (event) => {
+      if (hasFiles(event)) {
+        event.preventDefault();
+        setIsOver(event.type === "dragover" || area?.contains(event.relatedTarget) === true);
+        if (event.type === "drop") {
+          add(event.dataTransfer?.files);
+        }
+      }
+    };
+    const paste = (event) => {
+      const { files, types = [] } = event.clipboardData ?? {};
+      const isText = types.includes("text/plain") && types.includes("text/html");
+      if (files && files.length > 0 && !isText) {
+        event.preventDefault();
+        add(files);
+      }
+    };
+    for (const type of ["dragover", "dragleave", "drop"]) {
+      area?.addEventListener(type, drag, { signal });
+    }
+    chooser.current?.form?.addEventListener("paste", paste, { signal });
+    return () => {
+      listening.abort();
+    };
+  }, [attachments]);
+  return /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3(
+      "input",
+      {
+        ref: chooser,
+        type: "file",
+        multiple: true,
+        hidden: true,
+        onChange: ({ currentTarget }) => {
+          add(currentTarget.files);
+          currentTarget.value = "";
+        }
+      }
+    ),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        class: "plain",
+        type: "button",
+        "aria-label": t3.attach,
+        title: t3.attach,
+        onClick: () => chooser.current?.click(),
+        children: /* @__PURE__ */ a3(Icon, { name: "attach" })
+      }
+    ),
+    isOver && /* @__PURE__ */ a3("p", { class: "drop-here", children: t3.dropHere })
+  ] });
+}
+function Attached(properties) {
+  const { value, isDue } = properties.attachments;
+  return value.length === 0 ? null : /* @__PURE__ */ a3("div", { class: "attached", children: [
+    /* @__PURE__ */ a3("ul", { "aria-label": t3.attached, children: value.map((attachment) => /* @__PURE__ */ a3(Item, { ...properties, attachment }, attachment.key)) }),
+    /* @__PURE__ */ a3("small", { role: "status", children: isDue && /* @__PURE__ */ a3($, { children: [
+      t3.sentAfterUpload,
+      " ",
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          class: "link",
+          type: "button",
+          onClick: () => {
+            properties.attachments.keepBack();
+            focusField(properties.field.current);
+          },
+          children: t3.cancel
+        }
+      )
+    ] }) })
+  ] });
+}
+function Item({ attachments, field, attachment }) {
+  const { content, state, bytes: bytes2, file, error } = attachment;
+  const name = fileName(content);
+  return /* @__PURE__ */ a3("li", { children: [
+    /* @__PURE__ */ a3("span", { class: "preview", children: [
+      /* @__PURE__ */ a3(Icon, { name: "attach" }),
+      file && kindOf(file) === "picture" && /* @__PURE__ */ a3(Thumbnail, { id: file.id })
+    ] }),
+    /* @__PURE__ */ a3("div", { children: [
+      /* @__PURE__ */ a3("p", { class: "file-name", children: name }),
+      state === "failed" ? /* @__PURE__ */ a3("small", { class: "problem", role: "alert", children: [
+        explainUpload(error),
+        " ",
+        /* @__PURE__ */ a3(
+          "button",
+          {
+            class: "link",
+            type: "button",
+            onClick: () => {
+              attachments.retry(attachment);
+              focusField(field.current);
+            },
+            children: t3.retry
+          }
+        )
+      ] }) : file ? /* @__PURE__ */ a3("small", { children: sizeOf(file.bytes) }) : /* @__PURE__ */ a3("progress", { "aria-label": t3.uploading(name), max: Math.max(content.size, 1), value: bytes2 })
+    ] }),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        class: "plain",
+        type: "button",
+        "aria-label": t3.detach(name),
+        title: t3.detach(name),
+        onClick: () => {
+          attachments.remove(attachment);
+          focusField(field.current);
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: "close" })
+      }
+    ),
+    file && kindOf(file) === "audio" && /* @__PURE__ */ a3(Player, { file, isBare: true })
+  ] });
+}
+
+// src/files/voice.tsx
+var RECORDING_MAX_S = 900;
+var BITS_PER_S = 32e3;
+var canRecord = "mediaDevices" in navigator && "MediaRecorder" in window;
+function Voice({ place }) {
+  const button = _2(null);
+  const [isWanted, setIsWanted] = s2(false);
+  const [began, setBegan] = s2(void 0);
+  const [seconds2, setSeconds] = s2(0);
+  const isKept = _2(true);
+  d2(() => {
+    if (!isWanted) {
+      return;
+    }
+    const stop = new AbortController();
+    const user = chat.me?.id;
+    isKept.current = true;
+    const attachments = Attachments.of(place);
+    attachments.keepBack();
+    attachments.stopRecording = () => {
+      setIsWanted(false);
+    };
+    void record(stop.signal, setBegan).then(
+      (file) => {
+        if (file && isKept.current && chat.me?.id === user) {
+          Attachments.of(place).add([file]);
+        }
+      },
+      () => {
+        say(t3.noMicrophone);
+      }
+    ).then(() => {
+      if (!stop.signal.aborted) {
+        setIsWanted(false);
+      }
+    });
+    return () => {
+      stop.abort();
+      attachments.stopRecording = void 0;
+      setBegan(void 0);
+    };
+  }, [isWanted]);
+  y2(() => {
+    setSeconds(0);
+    if (began === void 0) {
+      return;
+    }
+    const timer = setInterval(() => {
+      const passed = Math.round((performance.now() - began) / 1e3);
+      setSeconds(passed);
+      if (passed >= RECORDING_MAX_S) {
+        setIsWanted(false);
+      }
+    }, 1e3);
+    return () => {
+      clearInterval(timer);
+    };
+  }, [began]);
+  if (!canRecord) {
+    return null;
+  }
+  const label = isWanted ? t3.stopRecording : t3.record;
+  return /* @__PURE__ */ a3($, { children: [
+    began !== void 0 && /* @__PURE__ */ a3($, { children: [
+      /* @__PURE__ */ a3("span", { class: "recording", role: "timer", "aria-label": t3.recording, children: [
+        Math.floor(seconds2 / 60),
+        ":",
+        String(seconds2 % 60).padStart(2, "0")
+      ] }),
+      /* @__PURE__ */ a3(
+        "button",
+        {
+          class: "plain",
+          type: "button",
+          "aria-label": t3.discardRecording,
+          title: t3.discardRecording,
+          onClick: () => {
+            isKept.current = false;
+            setIsWanted(false);
+            button.current?.focus();
+          },
+          children: /* @__PURE__ */ a3(Icon, { name: "remove" })
+        }
+      )
+    ] }),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        ref: button,
+        class: "plain",
+        type: "button",
+        "aria-label": label,
+        title: label,
+        disabled: !isWanted && Attachments.of(place).isFull,
+        onClick: () => {
+          setIsWanted(!isWanted);
+        },
+        children: /* @__PURE__ */ a3(Icon, { name: isWanted ? "stop" : "microphone" })
+      }
+    )
+  ] });
+}
+async function record(stop, began) {
+  const microphone = await navigator.mediaDevices.getUserMedia({ audio: true });
+  try {
+    if (stop.aborted) {
+      return void 0;
+    }
+    const recorder = new MediaRecorder(microphone, { audioBitsPerSecond: BITS_PER_S });
+    stop.addEventListener("abort", () => {
+      recorder.stop();
+    });
+    const { data } = await new Promise((resolve) => {
+      recorder.ondataavailable = resolve;
+      recorder.start();
+      began(performance.now());
+    });
+    const ending = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
+    return data.size === 0 ? void 0 : new File([data], `${t3.voice}.${ending}`);
+  } finally {
+    for (const track of microphone.getTracks()) {
+      track.stop();
+    }
   }
 }
 
@@ -3861,6 +4927,7 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
   const [caret, setCaret] = s2(0);
   const [chosen, setChosen] = s2(0);
   const [refused, setRefused] = s2(-1);
+  const attachments = useAttachments(place);
   const names = [...members.map(({ user }) => user), ...mayCallAll ? [EVERYBODY] : []];
   const call = callAt(text, caret);
   const suggested = call && call.start !== refused ? suggest(call.typed, names) : [];
@@ -3878,13 +4945,15 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
   };
   const submit = () => {
     const message = text.trim();
-    if (message !== "") {
+    const files = attachments.take();
+    if (files && (message !== "" || files.length > 0)) {
       const called = mentionsIn(message, names);
       const mentions = called.includes(EVERYBODY) && mayCallAll ? EVERYBODY : [...called];
-      send({ text: message, ...mentions.length > 0 ? { mentions } : {} });
+      send({ text: message, files, ...mentions.length > 0 ? { mentions } : {} });
       change("", 0);
     }
   };
+  attachments.send = submit;
   const complete = (name) => {
     if (call) {
       const before = `${text.slice(0, call.start)}@${name} `;
@@ -3958,12 +5027,14 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
           },
           name
         )) }),
+        /* @__PURE__ */ a3(Attached, { attachments, field }),
         /* @__PURE__ */ a3(
           "textarea",
           {
             ref: field,
             id,
             rows: 1,
+            readOnly: attachments.isDue,
             value: text,
             placeholder: label,
             "aria-label": label,
@@ -3981,19 +5052,31 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
             }
           }
         ),
-        /* @__PURE__ */ a3("button", { class: "main", type: "submit", "aria-label": t3.send, title: t3.send, disabled: text.trim() === "", children: /* @__PURE__ */ a3(Icon, { name: "send" }) })
+        /* @__PURE__ */ a3(Attach, { attachments, field }),
+        /* @__PURE__ */ a3(Voice, { place }),
+        /* @__PURE__ */ a3(
+          "button",
+          {
+            class: "main",
+            type: "submit",
+            "aria-label": t3.send,
+            title: t3.send,
+            disabled: text.trim() === "" && attachments.value.length === 0,
+            children: /* @__PURE__ */ a3(Icon, { name: "send" })
+          }
+        )
       ]
     }
   );
 }
 function suggest(typed2, names) {
   const needle = typed2.toLowerCase();
-  const places = names.flatMap((name) => {
+  const places2 = names.flatMap((name) => {
     const called = [name, nameOf(name === EVERYBODY ? void 0 : name, name)];
     const at = Math.min(...called.map((one) => one.toLowerCase().indexOf(needle)).filter((place) => place >= 0));
     return at === Infinity || name === chat.me?.user ? [] : [{ name, at }];
   });
-  return places.sort((one, other) => one.at - other.at).slice(0, SUGGESTED_MAX).map(({ name }) => name);
+  return places2.sort((one, other) => one.at - other.at).slice(0, SUGGESTED_MAX).map(({ name }) => name);
 }
 
 // src/members.ts
@@ -4030,7 +5113,7 @@ var ITEMS = "[data-item]";
 function moveWithin(event, columns = 0) {
   const target = event.target;
   const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
-  if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select")) {
+  if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select, audio, video")) {
     return;
   }
   const items = [...event.currentTarget.querySelectorAll(ITEMS)];
@@ -4288,6 +5371,7 @@ var Message = memo(function Message2(properties) {
   const classes = {
     "is-grouped": isGrouped,
     "is-first-new": properties.isFirstNew,
+    "is-sought": properties.isSought,
     "is-system": isSystem,
     "is-mine": properties.isMine,
     [`is-${message.state}`]: true
@@ -4316,12 +5400,12 @@ var Message = memo(function Message2(properties) {
         properties.isNewDay && /* @__PURE__ */ a3("h2", { class: "day", children: dayOf(message.sent_at) }),
         properties.isFirstNew && /* @__PURE__ */ a3("h2", { class: "new", children: t3.newMessages }),
         /* @__PURE__ */ a3("article", { children: [
-          isGrouped || isSystem ? /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: momentOf(message.sent_at), children: timeOf(message.sent_at) }) : /* @__PURE__ */ a3($, { children: [
+          isGrouped || isSystem ? /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: momentOf(message.sent_at), children: timeOf2(message.sent_at) }) : /* @__PURE__ */ a3($, { children: [
             /* @__PURE__ */ a3(PersonFace, { user: properties.senderId, fallback: name }),
             /* @__PURE__ */ a3("header", { children: [
               /* @__PURE__ */ a3("strong", { title: `@${message.sender}`, children: name }),
               " ",
-              /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: momentOf(message.sent_at), children: timeOf(message.sent_at) })
+              /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: momentOf(message.sent_at), children: timeOf2(message.sent_at) })
             ] })
           ] }),
           properties.answered && /* @__PURE__ */ a3(Answered, { message: properties.answered }),
@@ -4335,6 +5419,7 @@ var Message = memo(function Message2(properties) {
               }
             }
           ) : /* @__PURE__ */ a3(Text, { message, isGone }),
+          message.files && /* @__PURE__ */ a3(MessageFiles, { files: message.files }),
           message.state === "pending" && /* @__PURE__ */ a3("span", { class: "pending", role: "img", "aria-label": t3.sending }),
           message.state === "failed" && /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: [
             t3.notSent,
@@ -4383,6 +5468,9 @@ function Text({ message, isGone }) {
   if (isGone) {
     return /* @__PURE__ */ a3("p", { class: "text is-gone", children: t3.removed });
   }
+  if (text === "") {
+    return null;
+  }
   const isCalled = mentions === "room" || (mentions?.includes(chat.me?.user ?? "") ?? false);
   return /* @__PURE__ */ a3("p", { class: `text${isOnlyEmoji(text) ? " is-large" : ""}${isCalled ? " is-calling" : ""}`, children: [
     piecesOf(text, mentions).map(
@@ -4400,7 +5488,7 @@ function Answered({ message }) {
   return /* @__PURE__ */ a3("small", { class: "answered", children: [
     t3.answerTo(name),
     ": ",
-    message.text ?? t3.removed
+    gistOf(message) || t3.removed
   ] });
 }
 var FACES_MAX = 5;
@@ -4434,7 +5522,7 @@ var AHEAD = 800;
 var NEAR = 40;
 var UNREAD_MAX = 40;
 var READERS_MAX = 100;
-function Messages({ room, thread, editing, setEditing }) {
+function Messages({ room, thread, at, editing, setEditing }) {
   const box = _2(null);
   const list = _2(null);
   const place = _2("end");
@@ -4444,6 +5532,9 @@ function Messages({ room, thread, editing, setEditing }) {
   const [hasLoaded, setHasLoaded] = s2(false);
   const [hasFailed, setHasFailed] = s2(false);
   const [readTo, setReadTo] = s2(thread || room.unread === 0 ? void 0 : room.summary.read);
+  const [loadedAt, setLoadedAt] = s2(void 0);
+  const shownAt = _2(void 0);
+  const isSeeking = () => at !== void 0 && shownAt.current !== at;
   const hadRead = _2(room.unread === 0);
   const { messages, hasNewer, isLoading } = thread ?? room;
   const hasOlder = !thread && room.hasOlder;
@@ -4461,20 +5552,32 @@ function Messages({ room, thread, editing, setEditing }) {
     );
   };
   const loadFirst = () => {
-    if (thread) {
+    if (at !== void 0 && isSeeking()) {
+      load(async () => {
+        await loadAround(at, room, thread);
+        setLoadedAt(at);
+      });
+    } else if (thread) {
       load(() => thread.load());
-    } else if (!messages.some(({ state }) => state === "sent")) {
+    } else if (!messages.some(({ state }) => state === "sent") || hasNewer && !isPlaced) {
       const around = Math.max(room.summary.read, 1);
-      load(() => room.load(room.unread > UNREAD_MAX ? { around } : {}));
+      load(async () => {
+        await room.load(room.unread > UNREAD_MAX ? { around } : {});
+        setIsPlaced(false);
+      });
     }
     if (!thread && room.summary.member_count <= READERS_MAX) {
       room.loadReceipts().catch(() => void 0);
     }
   };
-  y2(loadFirst, [room, thread]);
+  y2(() => {
+    shownAt.current = void 0;
+    setLoadedAt(void 0);
+    loadFirst();
+  }, [room, thread, at]);
   const look = () => {
     const [outer, items] = [box.current, list.current?.children];
-    if (!outer || !items || !isPlaced) {
+    if (!outer || !items || !isPlaced || isSeeking()) {
       return;
     }
     const { scrollTop, clientHeight, scrollHeight } = outer;
@@ -4517,10 +5620,20 @@ function Messages({ room, thread, editing, setEditing }) {
       place.current = "end";
       setReadTo(void 0);
     }
-    if (!isPlaced && !isLoading && messages.length > 0) {
+    if (!isPlaced && !isLoading && (messages.length > 0 || hasLoaded && hasOlder)) {
       const firstNew = list.current?.querySelector(".is-first-new");
       place.current = firstNew?.dataset.key === void 0 ? "end" : { key: firstNew.dataset.key, top: NEAR };
       setIsPlaced(true);
+    }
+    if (isSeeking() && loadedAt === at) {
+      shownAt.current = at;
+      const sought = list.current?.querySelector(".is-sought");
+      if (sought) {
+        place.current = { key: sought.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
+        sought.focus({ preventScroll: true });
+      } else {
+        say(t3.messageGone);
+      }
     }
     keepPlace();
     if (room.unread === 0) {
@@ -4540,7 +5653,7 @@ function Messages({ room, thread, editing, setEditing }) {
   const lookNow = _2(look);
   lookNow.current = look;
   y2(() => {
-    const seen = () => {
+    const seen2 = () => {
       lookNow.current();
     };
     const sizes = new ResizeObserver(keepPlace);
@@ -4549,12 +5662,12 @@ function Messages({ room, thread, editing, setEditing }) {
         sizes.observe(element);
       }
     }
-    addEventListener("focus", seen);
-    document.addEventListener("visibilitychange", seen);
+    addEventListener("focus", seen2);
+    document.addEventListener("visibilitychange", seen2);
     return () => {
       sizes.disconnect();
-      removeEventListener("focus", seen);
-      document.removeEventListener("visibilitychange", seen);
+      removeEventListener("focus", seen2);
+      document.removeEventListener("visibilitychange", seen2);
     };
   }, []);
   const toNewest = () => {
@@ -4598,6 +5711,8 @@ function Messages({ room, thread, editing, setEditing }) {
           isMine: row.senderId === me,
           mayRemove: row.senderId === me || moderates(room),
           name: nameOf(row.senderId, row.message.sender),
+          avatar: row.senderId === void 0 ? void 0 : chat.person(row.senderId)?.avatar,
+          isSought: at !== void 0 && row.message.seq === at,
           isEditing: row.message.seq !== void 0 && row.message.seq === editing,
           setEditing,
           readers: readers?.get(row.message.key),
@@ -4611,6 +5726,16 @@ function Messages({ room, thread, editing, setEditing }) {
       /* @__PURE__ */ a3(Icon, { name: "down" })
     ] })
   ] });
+}
+async function loadAround(seq, room, thread) {
+  if (thread) {
+    await thread.load();
+    while (thread.hasNewer && !thread.messages.some((message) => (message.seq ?? 0) >= seq)) {
+      await thread.loadNewer();
+    }
+  } else if (!room.messages.some((message) => message.seq === seq)) {
+    await room.load({ around: seq });
+  }
 }
 function readersOf(messages, room) {
   const readers = /* @__PURE__ */ new Map();
@@ -4755,13 +5880,13 @@ function hasUnsent(room) {
   return [room, ...threads].some(({ messages }) => messages.some(({ state }) => state !== "sent"));
 }
 addEventListener("beforeunload", (event) => {
-  if (chat.rooms.some(hasUnsent)) {
+  if (chat.rooms.some(hasUnsent) || hasAttachments()) {
     event.preventDefault();
   }
 });
 
 // src/threads.tsx
-function ThreadPanel({ room, seq, members }) {
+function ThreadPanel({ room, seq, at, members }) {
   const thread = room.thread(seq);
   useStore(thread);
   const [editing, setEditing] = s2(void 0);
@@ -4774,9 +5899,10 @@ function ThreadPanel({ room, seq, members }) {
         " ",
         /* @__PURE__ */ a3("time", { dateTime: root.sent_at, children: shortly(root.sent_at) })
       ] }),
-      /* @__PURE__ */ a3("p", { class: "text", children: root.redacted_at === void 0 ? root.text : t3.removed })
+      /* @__PURE__ */ a3("p", { class: "text", children: root.redacted_at === void 0 ? root.text : t3.removed }),
+      root.files && /* @__PURE__ */ a3(MessageFiles, { files: root.files })
     ] }),
-    /* @__PURE__ */ a3(Messages, { room, thread, editing, setEditing }),
+    /* @__PURE__ */ a3(Messages, { room, thread, at, editing, setEditing }),
     /* @__PURE__ */ a3(
       Composer,
       {
@@ -4827,7 +5953,7 @@ function ThreadList({ room }) {
     /* @__PURE__ */ a3("ul", { class: "threads", children: threads?.map(({ message, replies, unread }) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
       /* @__PURE__ */ a3(PersonFace, { user: message.sender_id, fallback: message.sender }),
       /* @__PURE__ */ a3("strong", { children: nameOf(message.sender_id, message.sender) }),
-      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? message.text : t3.removed }),
+      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? gistOf(message) : t3.removed }),
       /* @__PURE__ */ a3("small", { children: t3.replies(replies) }),
       unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unread(unread), children: unread })
     ] }) }, message.seq)) })
@@ -4840,10 +5966,10 @@ function Typing({ names }) {
 }
 
 // src/room-view.tsx
-function RoomView({ name, side }) {
+function RoomView({ name, side, at }) {
   useStore(chat);
   const room = chat.room(name);
-  return room ? /* @__PURE__ */ a3(OpenRoom, { room, side }, room.summary.id) : /* @__PURE__ */ a3(ClosedRoom, { name }, name);
+  return room ? /* @__PURE__ */ a3(OpenRoom, { room, side, at }, room.summary.id) : /* @__PURE__ */ a3(ClosedRoom, { name }, name);
 }
 function ClosedRoom({ name }) {
   const [problem, setProblem] = s2(void 0);
@@ -4860,7 +5986,7 @@ function ClosedRoom({ name }) {
     ] })
   ] });
 }
-function OpenRoom({ room, side }) {
+function OpenRoom({ room, side, at }) {
   useStore(room);
   const members = useMembers(room.name);
   const [editing, setEditing] = s2(void 0);
@@ -4883,10 +6009,28 @@ function OpenRoom({ room, side }) {
           /* @__PURE__ */ a3("h1", { children: title }),
           /* @__PURE__ */ a3("small", { children: room.peer === void 0 ? t3.members(isWhole ? members.length : room.summary.member_count) : t3[chat.presence(room.peer)?.state ?? "offline"] })
         ] }),
+        /* @__PURE__ */ a3(
+          "a",
+          {
+            class: "plain",
+            href: hrefOf({ page: "search", question: { room: room.name } }),
+            "aria-label": t3.searchHere,
+            title: t3.searchHere,
+            children: /* @__PURE__ */ a3(Icon, { name: "find" })
+          }
+        ),
         /* @__PURE__ */ a3("a", { class: "plain", href: toggle("threads"), "aria-label": t3.threads, title: t3.threads, children: /* @__PURE__ */ a3(Icon, { name: "thread" }) }),
         /* @__PURE__ */ a3("a", { class: "plain", href: toggle("people"), "aria-label": t3.peopleHere, title: t3.peopleHere, children: /* @__PURE__ */ a3(Icon, { name: "people" }) })
       ] }),
-      /* @__PURE__ */ a3(Messages, { room, editing, setEditing }),
+      /* @__PURE__ */ a3(
+        Messages,
+        {
+          room,
+          at: typeof side === "number" ? void 0 : at,
+          editing,
+          setEditing
+        }
+      ),
       /* @__PURE__ */ a3(Typing, { names: room.typing }),
       /* @__PURE__ */ a3(
         Composer,
@@ -4905,8 +6049,218 @@ function OpenRoom({ room, side }) {
     ] }),
     side === "people" && /* @__PURE__ */ a3(PeoplePanel, { room, members }),
     side === "threads" && /* @__PURE__ */ a3(ThreadList, { room }),
-    typeof side === "number" && /* @__PURE__ */ a3(ThreadPanel, { room, seq: side, members }, side)
+    typeof side === "number" && /* @__PURE__ */ a3(ThreadPanel, { room, seq: side, at, members }, side)
   ] });
+}
+
+// src/search/results.ts
+var PAUSE_MS = 250;
+var PAGE3 = 25;
+var keyOf2 = ({ room, message }) => `${room}/${message.seq}`;
+function useResults(question) {
+  const [state, setState] = s2({});
+  const asking = _2(void 0);
+  const pause = _2(void 0);
+  const words = question.q?.trim() ?? "";
+  const stop = () => {
+    clearTimeout(pause.current);
+    asking.current?.abort();
+  };
+  const load = (before) => {
+    stop();
+    if (words === "") {
+      return;
+    }
+    asking.current = new AbortController();
+    const { signal } = asking.current;
+    setState({ found: before, isLoading: true });
+    void chat.search(words, { ...optionsOf(question), cursor: before?.next_cursor, signal }).then(
+      (page) => ({ found: before ? joined(before, page) : page }),
+      (error) => (
+        // Half of a sender's name is nobody.
+        error instanceof QuorateError && error.code === "not_found" ? { found: { results: [], complete: true } } : { found: before, problem: explain(error) }
+      )
+    ).then((next) => {
+      if (!signal.aborted) {
+        setState(next);
+      }
+    });
+  };
+  d2(() => {
+    setState({ isLoading: words !== "" });
+    pause.current = setTimeout(load, PAUSE_MS);
+    return stop;
+  }, [JSON.stringify(question)]);
+  return { ...state, load };
+}
+function joined(before, page) {
+  const results = new Map([...before.results, ...page.results].map((result) => [keyOf2(result), result]));
+  return { ...page, results: [...results.values()], complete: before.complete && page.complete };
+}
+function optionsOf({ room, sender = "", from, to, order }) {
+  return {
+    room,
+    sender: sender.trim().replace(/^@/, "") || void 0,
+    after: localTime(from, "00:00:00"),
+    before: localTime(to, "24:00:00"),
+    order: order === "newest" ? order : "best",
+    limit: PAGE3
+  };
+}
+function localTime(day, time) {
+  const date = /* @__PURE__ */ new Date(`${day}T${time}`);
+  return day !== void 0 && date.getTime() > 0 ? date : void 0;
+}
+
+// src/search/view.tsx
+var SHOWN_MAX = 500;
+function SearchView({ question }) {
+  const words = _2(null);
+  const list = _2(null);
+  const { found, isLoading = false, problem, load } = useResults(question);
+  const [hasFilters] = s2(!isTouched() || Object.keys(question).some((name) => name !== "q"));
+  const results = found?.results ?? [];
+  const hasMore = found?.next_cursor !== void 0;
+  const rooms = /* @__PURE__ */ new Set([
+    ...chat.rooms.map(({ name }) => name),
+    ...question.room === void 0 ? [] : [question.room]
+  ]);
+  d2(() => {
+    if (!isTouched() || question.q === void 0) {
+      words.current?.focus();
+    }
+  }, []);
+  const field = (name) => ({
+    value: question[name] ?? "",
+    onInput: ({ currentTarget }) => {
+      replace({ page: "search", question: { ...question, [name]: currentTarget.value } });
+    }
+  });
+  const count = results.length === 0 && !hasMore ? t3.nothingFound : t3.resultCount(results.length);
+  return /* @__PURE__ */ a3("main", { class: "search", "aria-label": t3.search, children: [
+    /* @__PURE__ */ a3("header", { children: [
+      /* @__PURE__ */ a3(
+        "a",
+        {
+          class: "plain back",
+          href: hrefOf(question.room === void 0 ? { page: "home" } : { page: "room", room: question.room }),
+          "aria-label": t3.back,
+          children: /* @__PURE__ */ a3(Icon, { name: "back" })
+        }
+      ),
+      /* @__PURE__ */ a3("h1", { class: "only-heard", children: t3.search }),
+      /* @__PURE__ */ a3(
+        "input",
+        {
+          ref: words,
+          id: "search",
+          type: "search",
+          maxLength: 256,
+          enterKeyHint: "search",
+          "aria-label": t3.search,
+          placeholder: t3.search,
+          ...field("q"),
+          onKeyDown: (event) => {
+            if (event.key === "Enter" && !isComposing(event)) {
+              load();
+            } else if (event.key === "ArrowDown" && !isComposing(event) && !event.altKey) {
+              event.preventDefault();
+              list.current?.querySelector("a")?.focus();
+            }
+          }
+        }
+      )
+    ] }),
+    /* @__PURE__ */ a3("div", { class: "scrolls", children: [
+      /* @__PURE__ */ a3("details", { open: hasFilters, children: [
+        /* @__PURE__ */ a3("summary", { children: t3.filters }),
+        /* @__PURE__ */ a3("div", { class: "filters", children: [
+          /* @__PURE__ */ a3("label", { children: [
+            t3.inRoom,
+            /* @__PURE__ */ a3("select", { ...field("room"), children: [
+              /* @__PURE__ */ a3("option", { value: "", children: t3.allRooms }),
+              [...rooms].sort().map((name) => /* @__PURE__ */ a3("option", { value: name, children: roomTitle(name) }, name))
+            ] })
+          ] }),
+          /* @__PURE__ */ a3("label", { children: [
+            t3.fromSender,
+            /* @__PURE__ */ a3("input", { autocapitalize: "none", autocomplete: "off", ...field("sender") })
+          ] }),
+          /* @__PURE__ */ a3("label", { children: [
+            t3.firstDay,
+            /* @__PURE__ */ a3("input", { type: "date", ...field("from") })
+          ] }),
+          /* @__PURE__ */ a3("label", { children: [
+            t3.lastDay,
+            /* @__PURE__ */ a3("input", { type: "date", ...field("to") })
+          ] }),
+          /* @__PURE__ */ a3("label", { children: [
+            t3.order,
+            /* @__PURE__ */ a3("select", { ...field("order"), children: [
+              /* @__PURE__ */ a3("option", { value: "", children: t3.bestFirst }),
+              /* @__PURE__ */ a3("option", { value: "newest", children: t3.newestFirst })
+            ] })
+          ] })
+        ] })
+      ] }),
+      found?.complete === false && /* @__PURE__ */ a3("p", { class: "incomplete", role: "alert", children: [
+        t3.incomplete,
+        " ",
+        /* @__PURE__ */ a3(
+          "button",
+          {
+            class: "link",
+            type: "button",
+            onClick: () => {
+              load();
+            },
+            children: t3.retry
+          }
+        )
+      ] }),
+      /* @__PURE__ */ a3("ol", { ref: list, class: "results", "aria-label": t3.results, onKeyDown: moveWithin, onFocusIn: keepStop, children: results.map((result, index) => /* @__PURE__ */ a3(Result, { result, isStop: index === 0 }, keyOf2(result))) }),
+      /* @__PURE__ */ a3("p", { class: "hint", children: [
+        /* @__PURE__ */ a3("span", { role: "status", children: problem ?? (isLoading ? t3.searching : found ? count : t3.searchHint) }),
+        " ",
+        hasMore && results.length >= SHOWN_MAX ? t3.narrowSearch : (hasMore || problem !== void 0) && /* @__PURE__ */ a3(
+          "button",
+          {
+            class: "link",
+            type: "button",
+            onClick: () => {
+              load(found);
+            },
+            children: problem === void 0 ? t3.moreResults : t3.retry
+          }
+        )
+      ] })
+    ] })
+  ] });
+}
+function Result({ result: { room, message, excerpt }, isStop }) {
+  const { seq, thread, sender, sender_id, sent_at } = message;
+  return /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room, side: thread, at: seq }), tabIndex: isStop ? 0 : -1, "data-item": true, children: [
+    /* @__PURE__ */ a3(PersonFace, { user: sender_id, fallback: sender }),
+    /* @__PURE__ */ a3("p", { children: [
+      /* @__PURE__ */ a3("strong", { children: nameOf(sender_id, sender) }),
+      " ",
+      /* @__PURE__ */ a3("small", { children: [
+        roomTitle(room),
+        " · ",
+        thread !== void 0 && `${t3.thread} · `,
+        /* @__PURE__ */ a3("time", { dateTime: sent_at, title: momentOf(sent_at), children: [
+          dayOf(sent_at),
+          " ",
+          timeOf2(sent_at)
+        ] })
+      ] })
+    ] }),
+    /* @__PURE__ */ a3("p", { class: "excerpt", children: excerpt.length === 0 ? gistOf(message) : excerpt.map(({ text, match }) => match ? /* @__PURE__ */ a3("mark", { children: text }) : text) })
+  ] }) });
+}
+function roomTitle(name) {
+  const room = chat.room(name);
+  return room ? titleOf(room) : name;
 }
 
 // src/room-link.tsx
@@ -4940,14 +6294,14 @@ function lastWords(room) {
   if (!last) {
     return "";
   }
-  const text = last.redacted_at === void 0 ? last.text ?? "" : t3.removed;
+  const text = last.redacted_at === void 0 ? gistOf(last) : t3.removed;
   const isMine = last.sender_id === chat.me?.id;
   const who = isMine ? t3.you : nameOf(last.sender_id, last.sender);
   return room.peer !== void 0 && !isMine ? text : `${who}: ${text}`;
 }
 
 // src/find.tsx
-var PAUSE_MS = 200;
+var PAUSE_MS2 = 200;
 var FOUND_MAX2 = 20;
 var PAGES_MAX = 20;
 async function find(text, signal) {
@@ -4976,20 +6330,20 @@ function Find({ isOpen, setIsOpen }) {
     if (!isOpen) {
       return;
     }
-    const search = new AbortController();
+    const search2 = new AbortController();
     const timer = setTimeout(
       () => {
-        find(wanted, search.signal).then(setFound, (error) => {
-          if (!search.signal.aborted) {
+        find(wanted, search2.signal).then(setFound, (error) => {
+          if (!search2.signal.aborted) {
             setFound(explain(error));
           }
         });
       },
-      wanted === "" ? 0 : PAUSE_MS
+      wanted === "" ? 0 : PAUSE_MS2
     );
     return () => {
       clearTimeout(timer);
-      search.abort();
+      search2.abort();
     };
   }, [wanted, isOpen]);
   const close2 = () => {
@@ -5160,35 +6514,402 @@ function NewRoom() {
   ] }) });
 }
 
-// src/notify.ts
-var KEY2 = "quorate.notify";
+// src/files/avatar-choice.tsx
+var SIDE2 = 256;
+function AvatarChoice() {
+  useStore(chat);
+  const chooser = _2(null);
+  const [isBusy, setIsBusy] = s2(false);
+  const [problem, setProblem] = s2("");
+  const { id, user = "" } = chat.me ?? {};
+  const change = async (picture) => {
+    setProblem("");
+    setIsBusy(true);
+    try {
+      const avatar = picture ? (await chat.files.upload(await squareOf(picture))).id : null;
+      await chat.quorate.patch("/v1/users/{user}", { path: { user }, body: { avatar } });
+    } catch (error) {
+      setProblem(error instanceof DOMException ? t3.notAPicture : explainUpload(error));
+    }
+    setIsBusy(false);
+  };
+  return /* @__PURE__ */ a3("div", { class: "avatar-choice", children: [
+    /* @__PURE__ */ a3(PersonFace, { user: id, fallback: user }),
+    /* @__PURE__ */ a3(
+      "input",
+      {
+        ref: chooser,
+        type: "file",
+        accept: "image/*",
+        hidden: true,
+        disabled: isBusy,
+        onChange: ({ currentTarget }) => {
+          const picture = currentTarget.files?.[0];
+          if (picture) {
+            void change(picture);
+          }
+          currentTarget.value = "";
+        }
+      }
+    ),
+    /* @__PURE__ */ a3("button", { type: "button", "aria-disabled": isBusy, onClick: () => chooser.current?.click(), children: t3.chooseAvatar }),
+    isBusy && /* @__PURE__ */ a3("progress", { "aria-label": t3.sending }),
+    !isBusy && id !== void 0 && chat.person(id)?.avatar !== void 0 && /* @__PURE__ */ a3("button", { class: "link", type: "button", onClick: () => void change(void 0), children: t3.removeAvatar }),
+    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
+  ] });
+}
+async function squareOf(picture) {
+  const whole = await createImageBitmap(picture);
+  const side = Math.min(whole.width, whole.height);
+  const canvas = new OffscreenCanvas(SIDE2, SIDE2);
+  const pen = canvas.getContext("2d");
+  if (pen) {
+    pen.fillStyle = "white";
+    pen.fillRect(0, 0, SIDE2, SIDE2);
+    pen.imageSmoothingQuality = "high";
+    pen.drawImage(whole, (whole.width - side) / 2, (whole.height - side) / 2, side, side, 0, 0, SIDE2, SIDE2);
+  }
+  whole.close();
+  return canvas.convertToBlob({ type: "image/jpeg", quality: 0.9 });
+}
+
+// src/push/device.ts
+var KEY2 = "quorate.push";
+var WORKER = "page/worker.js";
+var SUBSCRIBE_MAX_MS = 2e4;
+var UNSUBSCRIBE_MAX_MS = 2e3;
+var canPush = "serviceWorker" in navigator && "PushManager" in window && onDevice !== void 0;
+var pushes = new Live(false);
+var deviceName = () => onDevice?.getItem(KEY2) ?? void 0;
+var ownPrefix = () => `browser-${chat.me?.id}-`;
+async function subscribe() {
+  const before = deviceName();
+  const device = before ?? ownPrefix() + crypto.randomUUID().slice(0, 8);
+  onDevice?.setItem(KEY2, device);
+  try {
+    const subscription = await within(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
+    if (deviceName() === device) {
+      await chat.notifications.setDevice(device, subscription.toJSON());
+      pushes.value = deviceName() === device;
+    } else {
+      await subscription.unsubscribe();
+    }
+  } catch (error) {
+    if (before === void 0) {
+      await unsubscribe();
+    }
+    throw error;
+  }
+}
+async function unsubscribe() {
+  const device = deviceName();
+  pushes.value = false;
+  if (device === void 0) {
+    return;
+  }
+  onDevice?.removeItem(KEY2);
+  await Promise.allSettled([
+    within(UNSUBSCRIBE_MAX_MS, removeWorker()),
+    ...device.startsWith(ownPrefix()) ? [chat.notifications.removeDevice(device, { deadlineMs: UNSUBSCRIBE_MAX_MS })] : []
+  ]);
+}
+async function worker() {
+  const registration = await navigator.serviceWorker.register(WORKER);
+  const coming = registration.installing ?? registration.waiting;
+  while (coming && !registration.active && coming.state !== "redundant") {
+    await new Promise((changed) => {
+      coming.addEventListener("statechange", changed, { once: true });
+    });
+  }
+  return registration;
+}
+async function subscriptionFor(applicationServerKey) {
+  const { pushManager } = await worker();
+  const options = { userVisibleOnly: true, applicationServerKey };
+  try {
+    return await pushManager.subscribe(options);
+  } catch (error) {
+    if (!(error instanceof DOMException) || error.name !== "InvalidStateError") {
+      throw error;
+    }
+    await (await pushManager.getSubscription())?.unsubscribe();
+    return pushManager.subscribe(options);
+  }
+}
+async function removeWorker() {
+  const registration = await navigator.serviceWorker.getRegistration(WORKER);
+  try {
+    for (const notification of await registration?.getNotifications() ?? []) {
+      notification.close();
+    }
+    await (await registration?.pushManager.getSubscription())?.unsubscribe();
+  } finally {
+    await registration?.unregister();
+  }
+}
+function within(ms, work) {
+  return new Promise((resolve, reject) => {
+    setTimeout(reject, ms, new DOMException("the browser does not answer", "TimeoutError"));
+    work.then(resolve, reject);
+  });
+}
+var seen;
+function followSession() {
+  const user = chat.status === "signed-out" ? null : chat.me?.id;
+  if (user === void 0 || user === seen) {
+    return;
+  }
+  seen = user;
+  if (deviceName()?.startsWith(ownPrefix()) && Notification.permission === "granted") {
+    pushes.value = true;
+    subscribe().catch(() => void 0);
+  } else {
+    void unsubscribe();
+  }
+}
+if (canPush) {
+  chat.subscribe(followSession);
+  navigator.serviceWorker.onmessage = ({ data }) => {
+    go(parseRoute(String(data)));
+  };
+}
+
+// src/push/rules.ts
+function permits({ level, quiet_hours }, reason2, now) {
+  if (level === "nothing" || level === "mentions" && reason2 === "message") {
+    return false;
+  }
+  if (!quiet_hours) {
+    return true;
+  }
+  const { from, to, time_zone: timeZone } = quiet_hours;
+  const time = now.toLocaleTimeString("en-GB", { timeZone, hour: "2-digit", minute: "2-digit", hourCycle: "h23" });
+  return from <= to ? time < from || time >= to : time < from && time >= to;
+}
+
+// src/push/notify.ts
+var KEY3 = "quorate.notify";
+var RULES_KEPT_MS = 6e4;
+var NEWS_MAX_MS = 36e5;
 var canNotify = "Notification" in window;
 var notifies = new Live(
-  canNotify && Notification.permission === "granted" && onDevice?.getItem(KEY2) === "yes"
+  canNotify && Notification.permission === "granted" && onDevice?.getItem(KEY3) === "yes"
 );
 async function setNotifies(wanted) {
-  const isGranted = wanted && canNotify && await Notification.requestPermission() === "granted";
-  onDevice?.setItem(KEY2, isGranted ? "yes" : "no");
+  const isGranted = wanted && await mayNotify();
+  onDevice?.setItem(KEY3, isGranted ? "yes" : "no");
   notifies.value = isGranted;
   return isGranted || !wanted;
 }
-chat.on("message", ({ room: name, sender, sender_id, text, mentions }) => {
-  const [room, { me }] = [chat.room(name), chat];
-  if (!notifies.value || document.hasFocus() || !room || !me || text === void 0 || sender_id === me.id) {
+async function mayNotify() {
+  return canNotify && await Notification.requestPermission() === "granted";
+}
+var known;
+function forgetRules() {
+  known = void 0;
+}
+function wishesOf(user) {
+  const before = known?.user === user ? known : void 0;
+  if (before && before.until > Date.now()) {
+    return before.wishes;
+  }
+  const wishes = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
+    ([rules, { blocked }]) => ({ rules, blocked }),
+    () => before?.wishes ?? { rules: { level: "mentions" }, blocked: [] }
+  );
+  known = { user, until: Date.now() + RULES_KEPT_MS, wishes };
+  return wishes;
+}
+async function notify(message) {
+  const { room: name, seq, thread, sender, sender_id, mentions } = message;
+  const [room, { me }, text] = [chat.room(name), chat, gistOf(message)];
+  if (!notifies.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
     return;
   }
   const isCalled = mentions === "room" || mentions?.includes(me.user) === true;
-  if (isCalled || room.summary.kind === "direct" && room.summary.muted !== true) {
-    const who = nameOf(sender_id, sender);
-    const title = room.summary.kind === "direct" ? who : `${who} (${titleOf(room)})`;
-    const notification = new Notification(title, { body: text.slice(0, 200), icon: "page/icon.svg", tag: name });
+  const isDirect = room.summary.kind === "direct";
+  if (room.summary.muted === true || message.kind === "system" || Date.now() - Date.parse(message.sent_at) > NEWS_MAX_MS) {
+    return;
+  }
+  const { rules, blocked } = await wishesOf(me.id);
+  if (blocked.some(({ user }) => user === sender) || !permits(rules, isDirect ? "direct" : isCalled ? "mention" : "message", /* @__PURE__ */ new Date())) {
+    return;
+  }
+  const who = nameOf(sender_id, sender);
+  const title = isDirect ? who : `${who} (${titleOf(room)})`;
+  const route = { page: "room", room: name, side: thread, at: seq };
+  const options = { body: text.slice(0, 200), icon: "page/icon.svg", tag: name, data: hrefOf(route) };
+  try {
+    const notification = new Notification(title, options);
     notification.onclick = () => {
       window.focus();
-      go({ page: "room", room: name });
+      go(route);
       notification.close();
     };
+  } catch {
+    await (await worker()).showNotification(title, options);
   }
-});
+}
+chat.on("message", (message) => void notify(message));
+chat.on("blocked", forgetRules);
+
+// src/push/settings.tsx
+function NotificationSettings() {
+  const [rules, setRules] = s2(t3.loading);
+  y2(() => {
+    void chat.notifications.rules().catch(explain).then(setRules);
+  }, []);
+  return /* @__PURE__ */ a3(Dialog, { title: t3.notifications, children: [
+    /* @__PURE__ */ a3(ThisDevice, {}),
+    typeof rules === "string" ? /* @__PURE__ */ a3("p", { class: "hint", role: "status", children: rules }) : /* @__PURE__ */ a3(Rules, { stored: rules })
+  ] });
+}
+function ThisDevice() {
+  useStore(notifies);
+  useStore(pushes);
+  const [problem, setProblem] = s2("");
+  const [wanted, setWanted] = s2(void 0);
+  const notify2 = async (box) => {
+    setProblem(await setNotifies(box.checked) ? "" : t3.notifyRefused);
+    box.checked = notifies.value;
+  };
+  const push = async (box) => {
+    if (wanted !== void 0) {
+      box.checked = wanted;
+      return;
+    }
+    setProblem("");
+    setWanted(box.checked);
+    try {
+      if (!box.checked) {
+        await unsubscribe();
+      } else if (await mayNotify()) {
+        await subscribe();
+        await setNotifies(true);
+      } else {
+        setProblem(t3.notifyRefused);
+      }
+    } catch (error) {
+      setProblem(error instanceof DOMException ? t3.pushFailed : explain(error));
+    }
+    setWanted(void 0);
+  };
+  return /* @__PURE__ */ a3("fieldset", { class: "options", children: [
+    /* @__PURE__ */ a3("legend", { children: t3.onThisDevice }),
+    /* @__PURE__ */ a3("label", { children: [
+      /* @__PURE__ */ a3("input", { type: "checkbox", checked: notifies.value, onChange: ({ currentTarget }) => void notify2(currentTarget) }),
+      t3.notify
+    ] }),
+    /* @__PURE__ */ a3("label", { children: [
+      /* @__PURE__ */ a3(
+        "input",
+        {
+          type: "checkbox",
+          checked: wanted ?? pushes.value,
+          disabled: !canPush,
+          onChange: ({ currentTarget }) => void push(currentTarget)
+        }
+      ),
+      t3.pushHere
+    ] }),
+    /* @__PURE__ */ a3("small", { role: "status", children: canPush ? wanted !== void 0 && t3.connecting : t3.noPush }),
+    /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
+  ] });
+}
+function Rules({ stored: stored2 }) {
+  const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const [level, setLevel] = s2(stored2.level);
+  const [isQuiet, setIsQuiet] = s2(stored2.quiet_hours !== void 0);
+  const [hours, setHours] = s2(stored2.quiet_hours ?? { from: "22:00", to: "07:00", time_zone: here });
+  const [said, setSaid] = s2({});
+  const zones = [.../* @__PURE__ */ new Set([here, hours.time_zone, ...Intl.supportedValuesOf("timeZone")])].sort();
+  const save = async () => {
+    if (isQuiet && hours.from === hours.to) {
+      setSaid({ problem: t3.sameTimes });
+      return;
+    }
+    try {
+      setSaid({ done: t3.sending });
+      await chat.notifications.setRules({ level, quiet_hours: isQuiet ? hours : void 0 });
+      forgetRules();
+      setSaid({ done: t3.saved });
+    } catch (error) {
+      setSaid({ problem: explain(error) });
+    }
+  };
+  const field = (name) => ({
+    value: hours[name],
+    required: true,
+    onInput: ({ currentTarget }) => {
+      setHours({ ...hours, [name]: currentTarget.value });
+    }
+  });
+  return /* @__PURE__ */ a3(
+    "form",
+    {
+      onChange: () => {
+        setSaid({});
+      },
+      onSubmit: (event) => {
+        event.preventDefault();
+        void save();
+      },
+      children: [
+        /* @__PURE__ */ a3("fieldset", { class: "options", children: [
+          /* @__PURE__ */ a3("legend", { children: t3.notifyOf }),
+          ["all", "mentions", "nothing"].map((one) => /* @__PURE__ */ a3("label", { children: [
+            /* @__PURE__ */ a3(
+              "input",
+              {
+                type: "radio",
+                name: "level",
+                checked: one === level,
+                onChange: () => {
+                  setLevel(one);
+                }
+              }
+            ),
+            t3.levels[one]
+          ] }, one))
+        ] }),
+        /* @__PURE__ */ a3("div", { class: "options", children: [
+          /* @__PURE__ */ a3("label", { children: [
+            /* @__PURE__ */ a3(
+              "input",
+              {
+                type: "checkbox",
+                checked: isQuiet,
+                onChange: ({ currentTarget }) => {
+                  setIsQuiet(currentTarget.checked);
+                }
+              }
+            ),
+            t3.quietHours
+          ] }),
+          isQuiet && /* @__PURE__ */ a3("div", { class: "quiet-hours", children: [
+            /* @__PURE__ */ a3("label", { children: [
+              t3.quietFrom,
+              /* @__PURE__ */ a3("input", { type: "time", ...field("from") })
+            ] }),
+            /* @__PURE__ */ a3("label", { children: [
+              t3.quietTo,
+              /* @__PURE__ */ a3("input", { type: "time", ...field("to") })
+            ] }),
+            /* @__PURE__ */ a3("label", { children: [
+              t3.timeZone,
+              /* @__PURE__ */ a3("select", { ...field("time_zone"), children: zones.map((zone) => /* @__PURE__ */ a3("option", { value: zone, children: zone }, zone)) })
+            ] })
+          ] })
+        ] }),
+        /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: said.problem }),
+        /* @__PURE__ */ a3("div", { class: "choices", children: [
+          /* @__PURE__ */ a3("small", { class: "saved", role: "status", children: said.done }),
+          /* @__PURE__ */ a3("button", { class: "main", type: "submit", children: t3.save })
+        ] })
+      ]
+    }
+  );
+}
 
 // src/settings.tsx
 function LanguageChoice() {
@@ -5206,14 +6927,7 @@ function LanguageChoice() {
     )
   ] });
 }
-async function notify(box) {
-  if (!await setNotifies(box.checked)) {
-    box.checked = false;
-    say(t3.notifyRefused);
-  }
-}
 function Settings() {
-  useStore(notifies);
   const { me } = chat;
   const user = me?.user ?? "";
   const save = async (event) => {
@@ -5224,6 +6938,7 @@ function Settings() {
     }
   };
   return /* @__PURE__ */ a3(Dialog, { title: t3.settings, children: [
+    /* @__PURE__ */ a3(AvatarChoice, {}),
     /* @__PURE__ */ a3("form", { class: "beside", onSubmit: (event) => void save(event), children: [
       /* @__PURE__ */ a3("label", { children: [
         t3.displayName,
@@ -5232,11 +6947,16 @@ function Settings() {
       /* @__PURE__ */ a3("button", { type: "submit", children: t3.save })
     ] }),
     /* @__PURE__ */ a3(LanguageChoice, {}),
-    /* @__PURE__ */ a3("label", { children: [
-      /* @__PURE__ */ a3("input", { type: "checkbox", checked: notifies.value, onChange: ({ currentTarget }) => void notify(currentTarget) }),
-      " ",
-      t3.notify
-    ] }),
+    /* @__PURE__ */ a3(
+      "button",
+      {
+        type: "button",
+        onClick: () => {
+          open(/* @__PURE__ */ a3(NotificationSettings, {}));
+        },
+        children: t3.notifications
+      }
+    ),
     /* @__PURE__ */ a3("div", { class: "choices", children: /* @__PURE__ */ a3(
       "button",
       {
@@ -5253,14 +6973,14 @@ function Settings() {
   ] });
 }
 function Help() {
-  return /* @__PURE__ */ a3(Dialog, { title: t3.help, children: /* @__PURE__ */ a3("dl", { class: "shortcuts", children: t3.shortcuts.map(([keys, action]) => /* @__PURE__ */ a3("div", { children: [
-    /* @__PURE__ */ a3("dt", { children: /* @__PURE__ */ a3("kbd", { children: keys }) }),
+  return /* @__PURE__ */ a3(Dialog, { title: t3.help, children: /* @__PURE__ */ a3("dl", { class: "shortcuts", children: t3.shortcuts.map(([keys2, action]) => /* @__PURE__ */ a3("div", { children: [
+    /* @__PURE__ */ a3("dt", { children: /* @__PURE__ */ a3("kbd", { children: keys2 }) }),
     /* @__PURE__ */ a3("dd", { children: action })
-  ] }, keys)) }) });
+  ] }, keys2)) }) });
 }
 
 // src/sidebar.tsx
-var SHOWN_MAX = 60;
+var SHOWN_MAX2 = 60;
 var openSettings = () => {
   open(/* @__PURE__ */ a3(Settings, {}));
 };
@@ -5286,6 +7006,7 @@ function Sidebar({ route }) {
         ] }),
         /* @__PURE__ */ a3("span", { class: "name", children: name })
       ] }),
+      /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "search" }), "aria-label": t3.search, title: t3.search, children: /* @__PURE__ */ a3(Icon, { name: "find" }) }),
       me?.role === "admin" && /* @__PURE__ */ a3("a", { class: "plain", href: hrefOf({ page: "cluster" }), "aria-label": t3.cluster, title: t3.cluster, children: /* @__PURE__ */ a3(Icon, { name: "cluster" }) }),
       /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.help, title: t3.help, onClick: openHelp, children: /* @__PURE__ */ a3(Icon, { name: "help" }) }),
       /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.newRoom, title: t3.newRoom, onClick: openNewRoom, children: /* @__PURE__ */ a3(Icon, { name: "plus" }) })
@@ -5298,7 +7019,7 @@ function Sidebar({ route }) {
   ] });
 }
 function RoomList({ open: open2 }) {
-  const [max, setMax] = s2(SHOWN_MAX);
+  const [max, setMax] = s2(SHOWN_MAX2);
   const { rooms } = chat;
   const shown2 = rooms.slice(0, max);
   const stop = shown2.some(({ name }) => name === open2) ? open2 : rooms[0]?.name;
@@ -5317,9 +7038,9 @@ function RoomList({ open: open2 }) {
         class: "link",
         type: "button",
         onClick: () => {
-          setMax(max + SHOWN_MAX);
+          setMax(max + SHOWN_MAX2);
         },
-        children: t3.moreRooms(Math.min(rooms.length - max, SHOWN_MAX))
+        children: t3.moreRooms(Math.min(rooms.length - max, SHOWN_MAX2))
       }
     )
   ] });
@@ -5442,7 +7163,8 @@ function Main() {
   const view = route.page === "room" && route.side !== void 0 ? "side" : route.page;
   return /* @__PURE__ */ a3("div", { class: `app shows-${view}`, children: [
     /* @__PURE__ */ a3(Sidebar, { route }),
-    route.page === "room" && /* @__PURE__ */ a3(RoomView, { name: route.room, side: route.side }),
+    route.page === "room" && /* @__PURE__ */ a3(RoomView, { name: route.room, side: route.side, at: route.at }),
+    route.page === "search" && /* @__PURE__ */ a3(SearchView, { question: route.question ?? {} }),
     route.page === "cluster" && /* @__PURE__ */ a3(ClusterView, {}),
     route.page === "home" && /* @__PURE__ */ a3("main", { class: "empty", children: [
       /* @__PURE__ */ a3("h1", { children: "Quorate" }),
@@ -5460,6 +7182,13 @@ function shortcut(event, route) {
   if ((ctrlKey || metaKey) && key.toLowerCase() === "k") {
     event.preventDefault();
     document.getElementById("find")?.focus();
+  } else if ((ctrlKey || metaKey) && event.shiftKey && key.toLowerCase() === "f") {
+    event.preventDefault();
+    if (route.page === "search") {
+      document.getElementById("search")?.focus();
+    } else {
+      go({ page: "search" });
+    }
   } else if (key === "?" && !isWriting) {
     event.preventDefault();
     openHelp();

@@ -160,6 +160,22 @@ function whenOnline(listener) {
   page.addEventListener?.("online", listener);
   return () => page.removeEventListener?.("online", listener);
 }
+function whenFrozen(listener) {
+  const page = globalThis;
+  const listening = new AbortController();
+  for (const name of ["freeze", "resume"]) {
+    page.document?.addEventListener(
+      name,
+      () => {
+        listener(name === "freeze");
+      },
+      { signal: listening.signal }
+    );
+  }
+  return () => {
+    listening.abort();
+  };
+}
 
 // ../sdk/typescript/src/feed.ts
 var SILENT_MS_MAX = 2e4;
@@ -172,6 +188,7 @@ var Feed = class {
   #position;
   #presence;
   #stream;
+  #isFrozen = false;
   /** Ends the pause before the next connection. */
   #hurry = new AbortController();
   constructor(quorate, position, presence, handlers) {
@@ -196,10 +213,14 @@ var Feed = class {
     };
     signal.addEventListener("abort", hurry);
     const stop = whenOnline(hurry);
+    const stopFreezing = whenFrozen((isFrozen) => {
+      this.#isFrozen = isFrozen;
+      hurry();
+    });
     try {
       for (let failures = 0; ; ) {
         this.#hurry = new AbortController();
-        const hasHeard = await this.#connection(signal);
+        const hasHeard = !this.#isFrozen && await this.#connection(signal);
         if (signal.aborted) {
           return;
         }
@@ -211,6 +232,7 @@ var Feed = class {
     } finally {
       signal.removeEventListener("abort", hurry);
       stop();
+      stopFreezing();
     }
   }
   /** Follows one connection to its end. False: nothing came over it. */
@@ -227,7 +249,7 @@ var Feed = class {
       return false;
     }
     this.#stream = stream;
-    if (presence !== this.#presence) {
+    if (presence !== this.#presence || this.#isFrozen) {
       stream.close();
     }
     let heardAt = Date.now();
@@ -366,24 +388,6 @@ var People = class {
   }
 };
 
-// ../sdk/typescript/src/position.ts
-function later(one, other) {
-  const [a, b] = [one, other].map((position) => position.split(".").map(Number));
-  for (let place = 0; place < 3; place += 1) {
-    const difference = (a?.[place] ?? 0) - (b?.[place] ?? 0);
-    if (difference !== 0) {
-      return difference > 0 ? one : other;
-    }
-  }
-  return other;
-}
-
-// ../sdk/typescript/src/random.ts
-function randomId() {
-  const bytes = crypto.getRandomValues(new Uint8Array(16));
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-
 // ../sdk/typescript/src/store.ts
 var Store = class {
   #listeners = /* @__PURE__ */ new Set();
@@ -454,11 +458,226 @@ function guarded(call) {
   }
 }
 
+// ../sdk/typescript/src/transfer.ts
+var PIECE_BYTES = 64 * 1024;
+function sending(content, progress) {
+  return (url, attempt, moved) => {
+    progress(0, content.size);
+    const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
+    return send(url, attempt, content, (bytes) => {
+      moved();
+      progress(bytes, content.size);
+    });
+  };
+}
+function receiving(progress) {
+  return async (url, attempt, moved) => {
+    const response = await fetch(url, attempt);
+    if (!response.ok || !response.body) {
+      return response;
+    }
+    const total = Number(response.headers.get("content-length"));
+    let bytes = 0;
+    const counted = new TransformStream({
+      transform(piece, next) {
+        bytes += piece.length;
+        moved();
+        progress(bytes, total);
+        next.enqueue(piece);
+      }
+    });
+    return new Response(response.body.pipeThrough(counted), response);
+  };
+}
+async function sendInBrowser(url, attempt, content, sent) {
+  const request = new XMLHttpRequest();
+  request.open(attempt.method, url);
+  for (const [name, value] of Object.entries(attempt.headers)) {
+    request.setRequestHeader(name, value);
+  }
+  request.upload.onprogress = ({ loaded }) => {
+    sent(loaded);
+  };
+  attempt.signal.addEventListener("abort", () => {
+    request.abort();
+  });
+  await new Promise((ended) => {
+    request.onloadend = ended;
+    request.send(content);
+  });
+  if (request.status === 0) {
+    throw new TypeError("the connection was lost");
+  }
+  const headers = new Headers();
+  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
+    headers.append(name, value);
+  }
+  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
+}
+function sendAsStream(url, attempt, content, sent) {
+  let bytes = 0;
+  const body = new ReadableStream({
+    async pull(stream) {
+      if (bytes === content.size || attempt.signal.aborted) {
+        stream.close();
+        return;
+      }
+      const piece = new Uint8Array(await content.slice(bytes, bytes + PIECE_BYTES).arrayBuffer());
+      bytes += piece.length;
+      stream.enqueue(piece);
+      sent(bytes);
+    }
+  });
+  const headers = { ...attempt.headers, "content-length": String(content.size) };
+  const streamed = { duplex: "half", redirect: "error", window: null };
+  return fetch(url, { ...attempt, ...streamed, headers, body });
+}
+
+// ../sdk/typescript/src/files.ts
+var LINKS_MAX = 1e3;
+var LINK_KEPT = 0.8;
+var LINK_KEPT_MAX_MS = 3e5;
+var SILENCE_MS = 1e4;
+var COPIED_BYTES_PER_MS = 5e3;
+var Files = class {
+  #quorate;
+  #links = /* @__PURE__ */ new Map();
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+    quorate.subscribe(() => {
+      this.#links.clear();
+    });
+  }
+  /** Resolves when a majority of the nodes has the file. If the node fails, the upload begins again at another. */
+  async upload(content, options = {}) {
+    const { name = content.name, signal } = options;
+    await content.slice(0, 1).arrayBuffer();
+    const answer = await this.#quorate.transfer(
+      "post",
+      "/v1/files",
+      { query: { name }, signal, headers: { "content-type": "application/octet-stream" } },
+      sending(content, progressOf(options)),
+      SILENCE_MS + Math.round(content.size / COPIED_BYTES_PER_MS)
+    );
+    return JSON.parse(await answer.text());
+  }
+  /** The whole file, in memory. To stream it, `fetch` its link. */
+  async download(id, options = {}) {
+    const { width, height, signal } = options;
+    const input = { path: { file: id }, query: { width, height }, signal };
+    return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
+  }
+  /** A URL for `<img>`, `<audio>` and `<video>`, at the node that answered last. It works for some minutes. */
+  async link(id, { width, height, fresh = false } = {}) {
+    const kept = this.#links.get(id);
+    const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());
+    const path = await (isGood ? kept : this.#ask(id)).path;
+    const size = Object.entries({ width, height }).map(
+      ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
+    );
+    return this.#quorate.node + path + size.join("");
+  }
+  #ask(id) {
+    const link = {
+      keptUntil: Infinity,
+      path: this.#quorate.post("/v1/files/{file}/link", { path: { file: id } }).then(
+        ({ url, expires_at }) => {
+          const now = Date.now();
+          link.keptUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_KEPT, LINK_KEPT_MAX_MS);
+          return url;
+        },
+        (error) => {
+          link.keptUntil = 0;
+          throw error;
+        }
+      )
+    };
+    this.#links.delete(id);
+    this.#links.set(id, link);
+    if (this.#links.size > LINKS_MAX) {
+      const [oldest = ""] = this.#links.keys();
+      this.#links.delete(oldest);
+    }
+    return link;
+  }
+};
+function progressOf({ onProgress }) {
+  return (bytes, total) => {
+    guarded(() => onProgress?.(bytes, total));
+  };
+}
+
+// ../sdk/typescript/src/notifications.ts
+var Notifications = class {
+  #quorate;
+  /** @internal */
+  constructor(quorate) {
+    this.#quorate = quorate;
+  }
+  rules() {
+    return this.#quorate.get("/v1/me/notifications");
+  }
+  /** Replaces the rules, for all devices. */
+  async setRules(rules) {
+    await this.#quorate.put("/v1/me/notifications", { body: rules });
+  }
+  /** The `applicationServerKey` for `pushManager.subscribe()`. */
+  async publicKey() {
+    return (await this.#quorate.get("/v1/push/key")).public_key;
+  }
+  async devices() {
+    return (await this.#quorate.get("/v1/me/devices")).devices;
+  }
+  /** Notifies a web hook or a browser. `device` is a name of your choice; it replaces what had this name. */
+  async setDevice(device, target) {
+    const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
+    await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
+  }
+  async removeDevice(device, options = {}) {
+    await this.#quorate.delete("/v1/me/devices/{device}/push", { ...options, path: { device } });
+  }
+};
+function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
+  if (endpoint === void 0 || p256dh === void 0 || auth === void 0) {
+    throw new TypeError("a device needs { url }, or what toJSON() of a PushSubscription gives");
+  }
+  return { endpoint, keys: { p256dh, auth } };
+}
+
+// ../sdk/typescript/src/position.ts
+function later(one, other) {
+  const [a, b] = [one, other].map((position) => position.split(".").map(Number));
+  for (let place = 0; place < 3; place += 1) {
+    const difference = (a?.[place] ?? 0) - (b?.[place] ?? 0);
+    if (difference !== 0) {
+      return difference > 0 ? one : other;
+    }
+  }
+  return other;
+}
+
+// ../sdk/typescript/src/random.ts
+function randomId() {
+  const bytes = crypto.getRandomValues(new Uint8Array(16));
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+// ../sdk/typescript/src/search.ts
+async function search(quorate, q, options) {
+  const { before, after, signal, ...rest } = options;
+  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
+}
+function timeOf(time) {
+  return time instanceof Date ? time.toISOString() : time;
+}
+
 // ../sdk/typescript/src/transport.ts
 var GRACE_MS = 500;
 var REQUEST_TIMEOUT_MAX_MS = 6e4;
 var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
 var ABOUT_ONE_NODE = ["no_leader", "not_ready", "shutting_down"];
+var TRANSFERS_MAX = 5;
 var Transport = class {
   #nodes;
   #random;
@@ -472,6 +691,10 @@ var Transport = class {
       headers: response.headers,
       text: await response.text()
     }));
+  }
+  /** As `call`, for an answer that need not be text. */
+  async blob(request, times, signal) {
+    return this.#perform(request, times, signal, (response) => response.blob());
   }
   /** An answer that goes on: only its beginning has to come in time. */
   async open(request, times, signal) {
@@ -491,12 +714,14 @@ var Transport = class {
     });
   }
   async #perform(request, { deadlineMs, attemptMs }, signal, take) {
-    const deadline = performance.now() + deadlineMs;
+    let deadline = performance.now() + deadlineMs;
+    let transfers = 0;
     let uncertain = false;
     let throttled = 0;
     let pauseMs = 0;
     let last = { detail: "" };
     for (; ; ) {
+      signal?.throwIfAborted();
       const { node, waitMs } = this.#nodes.choose(performance.now());
       const leftMs = deadline - performance.now();
       pauseMs = Math.max(pauseMs, waitMs);
@@ -513,7 +738,14 @@ var Transport = class {
         continue;
       }
       const budgetMs = Math.min(attemptMs + GRACE_MS, leftMs);
-      const outcome = await this.#attempt(node, request, budgetMs, signal, take);
+      const began = performance.now();
+      let movedAt = began;
+      const outcome = await this.#attempt(node, request, budgetMs, signal, take, () => {
+        movedAt = performance.now();
+      });
+      if (movedAt > began && transfers++ < TRANSFERS_MAX) {
+        deadline += movedAt - began;
+      }
       if ("answer" in outcome) {
         this.#nodes.served(node);
         return outcome.answer;
@@ -534,23 +766,32 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, budgetMs, signal, take) {
+  async #attempt(node, request, budgetMs, signal, take, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
       abort.abort();
     };
     signal?.addEventListener("abort", stop, { once: true });
-    const timer = setTimeout(stop, budgetMs);
+    let timer = setTimeout(stop, budgetMs);
+    const goOn = () => {
+      if (!abort.signal.aborted) {
+        clearTimeout(timer);
+        timer = setTimeout(stop, budgetMs);
+        moved();
+      }
+    };
     try {
-      const response = await fetch(node.url + request.path, {
+      const url = node.url + request.path;
+      const attempt = {
         method: request.method,
         headers: { ...request.headers, "request-timeout-ms": String(nodeTimeMs(budgetMs)) },
         body: request.body ?? null,
         cache: "no-store",
         credentials: "omit",
         signal: abort.signal
-      });
+      };
+      const response = await (request.transfer ? request.transfer(url, attempt, goOn) : fetch(url, attempt));
       if (response.ok) {
         return { answer: await take(response, stop, node) };
       }
@@ -566,6 +807,9 @@ var Transport = class {
       const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
       return { again: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
+      if (request.transfer) {
+        stop();
+      }
       clearTimeout(timer);
       signal?.removeEventListener("abort", stop);
     }
@@ -620,6 +864,7 @@ var PROLONG_AFTER = 0.8;
 var PROLONG_PAUSE_MIN_MS = 1e3;
 var TIMER_MAX_MS = 2 ** 31 - 1;
 var WITHOUT_KEY = [
+  "/v1/files/{file}/link",
   "/v1/presence",
   "/v1/receipts",
   "/v1/rooms/{room}/receipts",
@@ -629,6 +874,8 @@ var WITHOUT_KEY = [
   "/v1/sessions/current"
 ];
 var Quorate = class extends Store {
+  files = new Files(this);
+  notifications = new Notifications(this);
   #options;
   #times;
   #nodes;
@@ -714,6 +961,16 @@ var Quorate = class extends Store {
   }
   delete(path, ...input) {
     return this.#call("delete", path, input);
+  }
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words, options = {}) {
+    return search(this, words, options);
+  }
+  /** @internal A call that moves a file. A node may be silent for `moreMs` longer than in other calls. */
+  transfer(method, path, input, transfer, moreMs) {
+    const request = { ...this.#request(method, path, input, void 0), transfer };
+    const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
+    return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
   }
   /** @internal The beginning of an endless answer. */
   openStream(path, signal) {
@@ -893,7 +1150,7 @@ function edited(message, { rev, text, edited_at, mentions }) {
   return { ...message, rev, text, edited_at, mentions };
 }
 function redacted(message, { rev, redacted_at }) {
-  const gone = { text: void 0, mentions: void 0, attributes: void 0 };
+  const gone = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
   return { ...message, ...gone, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
 }
 function reacted(message, event, me) {
@@ -935,14 +1192,19 @@ var Outbox = class {
     return this.#messages.filter(({ key }) => !keys.has(key));
   }
   /** Resolves when the store has the message, or when it has failed. */
-  add(message) {
+  add({ files, text = "", ...message }) {
     if (this.#messages.length >= WAITING_MAX) {
       throw new RangeError(`${WAITING_MAX} messages wait already`);
     }
-    JSON.stringify(message);
+    JSON.stringify([text, message]);
     const client_id = message.client_id ?? randomId();
     const pending = {
       ...message,
+      text,
+      ...files && files.length > 0 && {
+        files: files.filter((file) => typeof file !== "string"),
+        fileIds: files.map((file) => typeof file === "string" ? file : file.id)
+      },
       client_id,
       state: "pending",
       key: keyOf(client_id),
@@ -1035,7 +1297,10 @@ var Outbox = class {
   }
   #stored(message, sent) {
     const { status: _, ...known } = sent;
-    return stored({ kind: "text", ...bodyOf(message), ...known, sender_id: this.#room.me().id }, this.#room.me());
+    return stored(
+      { kind: "text", ...bodyOf(message), files: message.files, ...known, sender_id: this.#room.me().id },
+      this.#room.me()
+    );
   }
   #settle(clientId, message) {
     this.#settled.get(clientId)?.(message);
@@ -1065,8 +1330,8 @@ function again(message) {
   return { ...rest, state: "pending" };
 }
 function bodyOf(message) {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
 }
 
 // ../sdk/typescript/src/receipts.ts
@@ -2088,6 +2353,16 @@ var Chat = class extends Store {
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations() {
     return this.#invitations;
+  }
+  get files() {
+    return this.quorate.files;
+  }
+  get notifications() {
+    return this.quorate.notifications;
+  }
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words, options) {
+    return this.quorate.search(words, options);
   }
   /** A room in memory. */
   room(name) {

@@ -7,6 +7,7 @@ import { useStore } from "./live.js";
 import { Announcer, Notices } from "./notices.js";
 import { type Route, go, useRoute } from "./route.js";
 import { RoomView } from "./room-view.js";
+import { SearchView } from "./search/view.js";
 import { Sidebar, openHelp } from "./sidebar.js";
 import { SignIn } from "./sign-in.js";
 import { isComposing } from "./text-field.js";
@@ -75,7 +76,8 @@ function Main(): VNode {
   return (
     <div class={`app shows-${view}`}>
       <Sidebar route={route} />
-      {route.page === "room" && <RoomView name={route.room} side={route.side} />}
+      {route.page === "room" && <RoomView name={route.room} side={route.side} at={route.at} />}
+      {route.page === "search" && <SearchView question={route.question ?? {}} />}
       {route.page === "cluster" && <ClusterView />}
       {route.page === "home" && (
         <main class="empty">
@@ -98,6 +100,13 @@ function shortcut(event: KeyboardEvent, route: Route): void {
   if ((ctrlKey || metaKey) && key.toLowerCase() === "k") {
     event.preventDefault();
     document.getElementById("find")?.focus();
+  } else if ((ctrlKey || metaKey) && event.shiftKey && key.toLowerCase() === "f") {
+    event.preventDefault();
+    if (route.page === "search") {
+      document.getElementById("search")?.focus();
+    } else {
+      go({ page: "search" });
+    }
   } else if (key === "?" && !isWriting) {
     event.preventDefault();
     openHelp();

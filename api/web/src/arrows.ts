@@ -8,7 +8,7 @@ const ITEMS = "[data-item]";
 export function moveWithin(event: TargetedKeyboardEvent<HTMLElement>, columns = 0): void {
   const target = event.target as HTMLElement;
   const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
-  if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select")) {
+  if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select, audio, video")) {
     return;
   }
   const items = [...event.currentTarget.querySelectorAll<HTMLElement>(ITEMS)];

@@ -1,6 +1,7 @@
 import type { Room } from "@quorate/client";
 import type { VNode } from "preact";
 import { chat, nameOf, titleOf } from "./chat.js";
+import { Thumbnail } from "./files/thumbnail.js";
 import { t } from "./texts.js";
 
 /** Neighbouring numbers get colours that are far apart. */
@@ -19,20 +20,23 @@ interface Face {
   id: number;
   name: string;
   isRoom?: boolean;
+  /** A file's id, or a URL. */
+  avatar?: string | undefined;
 }
 
-/** Initials in a colour made of the id: pages load no pictures from elsewhere. */
-function Face({ id, name, isRoom = false }: Face): VNode {
+/** An uploaded picture, or initials in a colour made of the id. The page loads no pictures from elsewhere. */
+function Face({ id, name, isRoom = false, avatar }: Face): VNode {
   return (
     <span class={isRoom ? "face is-room" : "face"} style={{ "--hue": String((id * GOLDEN_ANGLE) % 360) }} aria-hidden>
       {initials(name)}
+      {avatar !== undefined && !avatar.includes("://") && <Thumbnail key={avatar} id={avatar} />}
     </span>
   );
 }
 
 export function PersonFace({ user, fallback = "?" }: { user: number | string | undefined; fallback?: string }): VNode {
   const person = user === undefined ? undefined : chat.person(user);
-  return <Face id={person?.id ?? 0} name={person?.display_name ?? fallback} />;
+  return <Face id={person?.id ?? 0} name={person?.display_name ?? fallback} avatar={person?.avatar} />;
 }
 
 export function RoomFace({ room }: { room: Room }): VNode {

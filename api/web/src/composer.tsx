@@ -1,8 +1,10 @@
-import type { NewMessage } from "@quorate/client";
+import type { Draft } from "@quorate/client";
 import type { TargetedKeyboardEvent, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { PersonFace, PersonName } from "./avatar.js";
 import { chat, nameOf } from "./chat.js";
+import { Attach, Attached, useAttachments } from "./files/attach.js";
+import { Voice } from "./files/voice.js";
 import { Icon } from "./icons.js";
 import type { Member } from "./members.js";
 import { inTab } from "./storage.js";
@@ -21,7 +23,7 @@ interface Properties {
   members: readonly Member[];
   /** Moderators and owners. */
   mayCallAll: boolean;
-  send: (message: NewMessage) => void;
+  send: (message: Draft) => void;
   type: (isTyping: boolean) => void;
   editLast?: () => void;
 }
@@ -34,6 +36,7 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
   const [chosen, setChosen] = useState(0);
   /** Where Escape has closed the suggestions. */
   const [refused, setRefused] = useState(-1);
+  const attachments = useAttachments(place);
 
   const names = [...members.map(({ user }) => user), ...(mayCallAll ? [EVERYBODY] : [])];
   const call = callAt(text, caret);
@@ -54,13 +57,15 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
   };
   const submit = () => {
     const message = text.trim();
-    if (message !== "") {
+    const files = attachments.take();
+    if (files && (message !== "" || files.length > 0)) {
       const called = mentionsIn(message, names);
       const mentions = called.includes(EVERYBODY) && mayCallAll ? EVERYBODY : [...called];
-      send({ text: message, ...(mentions.length > 0 ? { mentions } : {}) });
+      send({ text: message, files, ...(mentions.length > 0 ? { mentions } : {}) });
       change("", 0);
     }
   };
+  attachments.send = submit;
   const complete = (name: string) => {
     if (call) {
       const before = `${text.slice(0, call.start)}@${name} `;
@@ -140,10 +145,12 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
           ))}
         </ul>
       )}
+      <Attached attachments={attachments} field={field} />
       <textarea
         ref={field}
         id={id}
         rows={1}
+        readOnly={attachments.isDue}
         value={text}
         placeholder={label}
         aria-label={label}
@@ -160,7 +167,15 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
           setRefused(call?.start ?? -1);
         }}
       />
-      <button class="main" type="submit" aria-label={t.send} title={t.send} disabled={text.trim() === ""}>
+      <Attach attachments={attachments} field={field} />
+      <Voice place={place} />
+      <button
+        class="main"
+        type="submit"
+        aria-label={t.send}
+        title={t.send}
+        disabled={text.trim() === "" && attachments.value.length === 0}
+      >
         <Icon name="send" />
       </button>
     </form>

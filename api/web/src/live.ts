@@ -37,6 +37,10 @@ export class Live<T> {
     }
   }
 
+  get isWatched(): boolean {
+    return this.#listeners.size > 0;
+  }
+
   readonly subscribe = (listener: () => void): (() => void) => {
     this.#listeners.add(listener);
     return () => {

@@ -5,6 +5,8 @@ import { PersonFace } from "./avatar.js";
 import { chat, explain, nameOf } from "./chat.js";
 import { isTouched } from "./device.js";
 import { Editor } from "./editor.js";
+import { gistOf } from "./files/describe.js";
+import { MessageFiles } from "./files/shown.js";
 import { Icon } from "./icons.js";
 import { memo } from "./live.js";
 import { MessageActions } from "./message-actions.js";
@@ -25,6 +27,10 @@ export interface MessageProperties extends Row {
   mayRemove: boolean;
   /** Of the sender. */
   name: string;
+  /** Of the sender, so that the message is drawn again when it changes. */
+  avatar: string | undefined;
+  /** A search or a notification has led here. */
+  isSought: boolean;
   isEditing: boolean;
   setEditing: (seq: number | undefined) => void;
   /** Whoever has read up to here, separated by slashes, which no name has. */
@@ -44,6 +50,7 @@ export const Message = memo(function Message(properties: MessageProperties): VNo
   const classes = {
     "is-grouped": isGrouped,
     "is-first-new": properties.isFirstNew,
+    "is-sought": properties.isSought,
     "is-system": isSystem,
     "is-mine": properties.isMine,
     [`is-${message.state}`]: true,
@@ -102,6 +109,7 @@ export const Message = memo(function Message(properties: MessageProperties): VNo
         ) : (
           <Text message={message} isGone={isGone} />
         )}
+        {message.files && <MessageFiles files={message.files} />}
         {message.state === "pending" && <span class="pending" role="img" aria-label={t.sending} />}
         {message.state === "failed" && (
           <p class="problem" role="alert">
@@ -141,10 +149,13 @@ export const Message = memo(function Message(properties: MessageProperties): VNo
   );
 });
 
-function Text({ message, isGone }: { message: RoomMessage; isGone: boolean }): VNode {
+function Text({ message, isGone }: { message: RoomMessage; isGone: boolean }): VNode | null {
   const { text = "", mentions } = message;
   if (isGone) {
     return <p class="text is-gone">{t.removed}</p>;
+  }
+  if (text === "") {
+    return null;
   }
   const isCalled = mentions === "room" || (mentions?.includes(chat.me?.user ?? "") ?? false);
   return (
@@ -171,7 +182,7 @@ function Answered({ message }: { message: RoomMessage }): VNode {
   const name = nameOf(message.state === "sent" ? message.sender_id : undefined, message.sender);
   return (
     <small class="answered">
-      {t.answerTo(name)}: {message.text ?? t.removed}
+      {t.answerTo(name)}: {gistOf(message) || t.removed}
     </small>
   );
 }

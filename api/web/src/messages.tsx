@@ -5,6 +5,7 @@ import { keepStop, moveWithin } from "./arrows.js";
 import { chat, moderates, nameOf } from "./chat.js";
 import { Icon } from "./icons.js";
 import { Message } from "./message.js";
+import { say } from "./notices.js";
 import { rowsOf } from "./rows.js";
 import { t } from "./texts.js";
 
@@ -24,12 +25,14 @@ interface Properties {
   room: Room;
   /** Its answers, instead of the conversation. */
   thread?: Thread;
+  /** The message to show, instead of the first new one. */
+  at: number | undefined;
   editing: number | undefined;
   setEditing: (seq: number | undefined) => void;
 }
 
 /** The messages of a room or thread. They scroll without an end in both directions, and keep their place. */
-export function Messages({ room, thread, editing, setEditing }: Properties): VNode {
+export function Messages({ room, thread, at, editing, setEditing }: Properties): VNode {
   const box = useRef<HTMLDivElement>(null);
   const list = useRef<HTMLOListElement>(null);
   const place = useRef<Place>("end");
@@ -40,6 +43,10 @@ export function Messages({ room, thread, editing, setEditing }: Properties): VNo
   const [hasFailed, setHasFailed] = useState(false);
   /** The line above what is new. */
   const [readTo, setReadTo] = useState(thread || room.unread === 0 ? undefined : room.summary.read);
+  /** The last `at` whose surroundings were loaded, and the last that was scrolled to. */
+  const [loadedAt, setLoadedAt] = useState<number | undefined>(undefined);
+  const shownAt = useRef<number | undefined>(undefined);
+  const isSeeking = () => at !== undefined && shownAt.current !== at;
   const hadRead = useRef(room.unread === 0);
 
   const { messages, hasNewer, isLoading } = thread ?? room;
@@ -59,22 +66,35 @@ export function Messages({ room, thread, editing, setEditing }: Properties): VNo
     );
   };
   const loadFirst = () => {
-    if (thread) {
+    if (at !== undefined && isSeeking()) {
+      load(async () => {
+        await loadAround(at, room, thread);
+        setLoadedAt(at);
+      });
+    } else if (thread) {
       load(() => thread.load());
-    } else if (!messages.some(({ state }) => state === "sent")) {
+    } else if (!messages.some(({ state }) => state === "sent") || (hasNewer && !isPlaced)) {
+      // Also where the last visit has left only old messages in memory.
       const around = Math.max(room.summary.read, 1);
-      load(() => room.load(room.unread > UNREAD_MAX ? { around } : {}));
+      load(async () => {
+        await room.load(room.unread > UNREAD_MAX ? { around } : {});
+        setIsPlaced(false);
+      });
     }
     if (!thread && room.summary.member_count <= READERS_MAX) {
       room.loadReceipts().catch(() => undefined);
     }
   };
-  useEffect(loadFirst, [room, thread]);
+  useEffect(() => {
+    shownAt.current = undefined;
+    setLoadedAt(undefined);
+    loadFirst();
+  }, [room, thread, at]);
 
   /** Notes what is in view, loads what will be soon, and tells the store what has been seen. */
   const look = () => {
     const [outer, items] = [box.current, list.current?.children];
-    if (!outer || !items || !isPlaced) {
+    if (!outer || !items || !isPlaced || isSeeking()) {
       return;
     }
     const { scrollTop, clientHeight, scrollHeight } = outer;
@@ -123,10 +143,21 @@ export function Messages({ room, thread, editing, setEditing }: Properties): VNo
       place.current = "end";
       setReadTo(undefined);
     }
-    if (!isPlaced && !isLoading && messages.length > 0) {
+    // A page that has only answers in threads shows nothing. Then `look` goes on to older ones.
+    if (!isPlaced && !isLoading && (messages.length > 0 || (hasLoaded && hasOlder))) {
       const firstNew = list.current?.querySelector<HTMLElement>(".is-first-new");
       place.current = firstNew?.dataset.key === undefined ? "end" : { key: firstNew.dataset.key, top: NEAR };
       setIsPlaced(true);
+    }
+    if (isSeeking() && loadedAt === at) {
+      shownAt.current = at;
+      const sought = list.current?.querySelector<HTMLElement>(".is-sought");
+      if (sought) {
+        place.current = { key: sought.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
+        sought.focus({ preventScroll: true });
+      } else {
+        say(t.messageGone);
+      }
     }
     keepPlace();
     if (room.unread === 0) {
@@ -212,6 +243,8 @@ export function Messages({ room, thread, editing, setEditing }: Properties): VNo
               isMine={row.senderId === me}
               mayRemove={row.senderId === me || moderates(room)}
               name={nameOf(row.senderId, row.message.sender)}
+              avatar={row.senderId === undefined ? undefined : chat.person(row.senderId)?.avatar}
+              isSought={at !== undefined && row.message.seq === at}
               isEditing={row.message.seq !== undefined && row.message.seq === editing}
               setEditing={setEditing}
               readers={readers?.get(row.message.key)}
@@ -228,6 +261,18 @@ export function Messages({ room, thread, editing, setEditing }: Properties): VNo
       )}
     </div>
   );
+}
+
+async function loadAround(seq: number, room: Room, thread: Thread | undefined): Promise<void> {
+  if (thread) {
+    // A thread can only be read from its beginning.
+    await thread.load();
+    while (thread.hasNewer && !thread.messages.some((message) => (message.seq ?? 0) >= seq)) {
+      await thread.loadNewer();
+    }
+  } else if (!room.messages.some((message) => message.seq === seq)) {
+    await room.load({ around: seq });
+  }
 }
 
 /** By the last message that they have read: who that is, in one text, so that it is equal while nothing has changed. */

@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { chat, explain, nameOf, titleOf } from "./chat.js";
+import { gistOf } from "./files/describe.js";
 import { Live, useStore } from "./live.js";
 import { t } from "./texts.js";
 
@@ -82,11 +83,13 @@ export function Announcer({ open }: { open: string | undefined }): VNode {
   const [said, setSaid] = useState<readonly Said[]>([]);
   useEffect(
     () =>
-      chat.on("message", ({ room: name, seq, sender, sender_id, text, mentions }) => {
+      chat.on("message", (message) => {
+        const { room: name, seq, sender, sender_id, mentions } = message;
+        const text = gistOf(message);
         const me = chat.me;
         const isCalled = me !== undefined && (mentions === "room" || mentions?.includes(me.user) === true);
         const room = chat.room(name);
-        if (text === undefined || sender_id === me?.id || !room || (name !== open && !isCalled)) {
+        if (text === "" || sender_id === me?.id || !room || (name !== open && !isCalled)) {
           return;
         }
         const who = nameOf(sender_id, sender);

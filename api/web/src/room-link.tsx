@@ -2,6 +2,7 @@ import type { Room } from "@quorate/client";
 import type { VNode } from "preact";
 import { RoomFace } from "./avatar.js";
 import { chat, nameOf, titleOf } from "./chat.js";
+import { gistOf } from "./files/describe.js";
 import { Icon } from "./icons.js";
 import { hrefOf } from "./route.js";
 import { t } from "./texts.js";
@@ -58,7 +59,7 @@ function lastWords(room: Room): string {
   if (!last) {
     return "";
   }
-  const text = last.redacted_at === undefined ? (last.text ?? "") : t.removed;
+  const text = last.redacted_at === undefined ? gistOf(last) : t.removed;
   const isMine = last.sender_id === chat.me?.id;
   const who = isMine ? t.you : nameOf(last.sender_id, last.sender);
   return room.peer !== undefined && !isMine ? text : `${who}: ${text}`;

@@ -18,12 +18,17 @@ import { Typing } from "./typing.js";
 interface Properties {
   name: string;
   side: Side | undefined;
+  at: number | undefined;
 }
 
-export function RoomView({ name, side }: Properties): VNode {
+export function RoomView({ name, side, at }: Properties): VNode {
   useStore(chat);
   const room = chat.room(name);
-  return room ? <OpenRoom key={room.summary.id} room={room} side={side} /> : <ClosedRoom key={name} name={name} />;
+  return room ? (
+    <OpenRoom key={room.summary.id} room={room} side={side} at={at} />
+  ) : (
+    <ClosedRoom key={name} name={name} />
+  );
 }
 
 /** A room that the user is not in, or that was too quiet to be in memory. */
@@ -61,7 +66,7 @@ function ClosedRoom({ name }: { name: string }): VNode {
   );
 }
 
-function OpenRoom({ room, side }: { room: Room; side: Side | undefined }): VNode {
+function OpenRoom({ room, side, at }: { room: Room } & Omit<Properties, "name">): VNode {
   useStore(room);
   const members = useMembers(room.name);
   const [editing, setEditing] = useState<number | undefined>(undefined);
@@ -93,6 +98,14 @@ function OpenRoom({ room, side }: { room: Room; side: Side | undefined }): VNode
                 : t[chat.presence(room.peer)?.state ?? "offline"]}
             </small>
           </div>
+          <a
+            class="plain"
+            href={hrefOf({ page: "search", question: { room: room.name } })}
+            aria-label={t.searchHere}
+            title={t.searchHere}
+          >
+            <Icon name="find" />
+          </a>
           <a class="plain" href={toggle("threads")} aria-label={t.threads} title={t.threads}>
             <Icon name="thread" />
           </a>
@@ -100,7 +113,12 @@ function OpenRoom({ room, side }: { room: Room; side: Side | undefined }): VNode
             <Icon name="people" />
           </a>
         </header>
-        <Messages room={room} editing={editing} setEditing={setEditing} />
+        <Messages
+          room={room}
+          at={typeof side === "number" ? undefined : at}
+          editing={editing}
+          setEditing={setEditing}
+        />
         <Typing names={room.typing} />
         <Composer
           place={room.name}
@@ -116,7 +134,7 @@ function OpenRoom({ room, side }: { room: Room; side: Side | undefined }): VNode
       </main>
       {side === "people" && <PeoplePanel room={room} members={members} />}
       {side === "threads" && <ThreadList room={room} />}
-      {typeof side === "number" && <ThreadPanel key={side} room={room} seq={side} members={members} />}
+      {typeof side === "number" && <ThreadPanel key={side} room={room} seq={side} at={at} members={members} />}
     </>
   );
 }

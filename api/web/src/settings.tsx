@@ -1,9 +1,9 @@
 import type { TargetedSubmitEvent, VNode } from "preact";
 import { chat, nameOf } from "./chat.js";
-import { Dialog, close } from "./dialog.js";
-import { useStore } from "./live.js";
-import { attempt, say } from "./notices.js";
-import { notifies, setNotifies } from "./notify.js";
+import { Dialog, close, open } from "./dialog.js";
+import { AvatarChoice } from "./files/avatar-choice.js";
+import { attempt } from "./notices.js";
+import { NotificationSettings } from "./push/settings.js";
 import { go } from "./route.js";
 import { inTab } from "./storage.js";
 import { typed } from "./text-field.js";
@@ -29,15 +29,7 @@ export function LanguageChoice(): VNode {
   );
 }
 
-async function notify(box: HTMLInputElement): Promise<void> {
-  if (!(await setNotifies(box.checked))) {
-    box.checked = false;
-    say(t.notifyRefused);
-  }
-}
-
 export function Settings(): VNode {
-  useStore(notifies);
   const { me } = chat;
   const user = me?.user ?? "";
   const save = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
@@ -49,6 +41,7 @@ export function Settings(): VNode {
   };
   return (
     <Dialog title={t.settings}>
+      <AvatarChoice />
       <form class="beside" onSubmit={(event) => void save(event)}>
         <label>
           {t.displayName}
@@ -57,10 +50,14 @@ export function Settings(): VNode {
         <button type="submit">{t.save}</button>
       </form>
       <LanguageChoice />
-      <label>
-        <input type="checkbox" checked={notifies.value} onChange={({ currentTarget }) => void notify(currentTarget)} />{" "}
-        {t.notify}
-      </label>
+      <button
+        type="button"
+        onClick={() => {
+          open(<NotificationSettings />);
+        }}
+      >
+        {t.notifications}
+      </button>
       <div class="choices">
         <button
           type="button"

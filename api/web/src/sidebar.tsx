@@ -41,6 +41,9 @@ export function Sidebar({ route }: { route: Route }): VNode {
           <span class="only-heard">{t.settings}: </span>
           <span class="name">{name}</span>
         </button>
+        <a class="plain" href={hrefOf({ page: "search" })} aria-label={t.search} title={t.search}>
+          <Icon name="find" />
+        </a>
         {me?.role === "admin" && (
           <a class="plain" href={hrefOf({ page: "cluster" })} aria-label={t.cluster} title={t.cluster}>
             <Icon name="cluster" />

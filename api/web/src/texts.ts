@@ -1,11 +1,17 @@
 // What the page says, in each of its languages.
 
+import * as files from "./files/texts.js";
 import { Live } from "./live.js";
+import * as push from "./push/texts.js";
+import * as search from "./search/texts.js";
 import { onDevice } from "./storage.js";
 
 const en = {
   /** How the language calls itself. */
   language: "English",
+  ...files.en,
+  ...search.en,
+  ...push.en,
 
   // Sign in
   welcome: "Chat that stays up when a server goes down.",
@@ -124,12 +130,11 @@ const en = {
   settings: "Settings",
   displayName: "Name that others see",
   languageLabel: "Language",
-  notify: "Notify me of mentions and direct messages",
-  notifyRefused: "Your browser does not permit notifications from this page.",
   signOut: "Sign out",
   help: "Keyboard shortcuts",
   shortcuts: [
     ["Ctrl K", "Find rooms and people"],
+    ["Ctrl Shift F", "Search messages"],
     ["Alt ↑, Alt ↓", "Previous room, next room"],
     ["↑ ↓", "Move in lists: rooms, messages, emoji"],
     ["Shift Tab", "From the text field to the messages. Tab leads to what you can do with one"],
@@ -209,6 +214,9 @@ export type Texts = typeof en;
 
 const zh: Texts = {
   language: "中文",
+  ...files.zh,
+  ...search.zh,
+  ...push.zh,
 
   welcome: "服务器宕机，聊天不断。",
   userName: "用户名",
@@ -316,12 +324,11 @@ const zh: Texts = {
   settings: "设置",
   displayName: "显示名称",
   languageLabel: "语言",
-  notify: "有人提到我或私信我时通知我",
-  notifyRefused: "浏览器不允许此页面发送通知。",
   signOut: "退出登录",
   help: "键盘快捷键",
   shortcuts: [
     ["Ctrl K", "查找聊天室和联系人"],
+    ["Ctrl Shift F", "搜索消息"],
     ["Alt ↑、Alt ↓", "上一个、下一个聊天室"],
     ["↑ ↓", "在聊天室、消息和表情列表中移动"],
     ["Shift Tab", "从输入框回到消息；再按 Tab 可选择对消息的操作"],

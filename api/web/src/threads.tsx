@@ -4,6 +4,8 @@ import { useEffect, useState } from "preact/hooks";
 import { PersonFace } from "./avatar.js";
 import { chat, explain, moderates, nameOf } from "./chat.js";
 import { Composer } from "./composer.js";
+import { gistOf } from "./files/describe.js";
+import { MessageFiles } from "./files/shown.js";
 import { useStore } from "./live.js";
 import type { Member } from "./members.js";
 import { Messages } from "./messages.js";
@@ -17,10 +19,11 @@ import { noteAnswer } from "./unsent.js";
 interface ThreadProperties {
   room: Room;
   seq: number;
+  at: number | undefined;
   members: readonly Member[];
 }
 
-export function ThreadPanel({ room, seq, members }: ThreadProperties): VNode {
+export function ThreadPanel({ room, seq, at, members }: ThreadProperties): VNode {
   const thread = room.thread(seq);
   useStore(thread);
   const [editing, setEditing] = useState<number | undefined>(undefined);
@@ -35,9 +38,10 @@ export function ThreadPanel({ room, seq, members }: ThreadProperties): VNode {
             <time dateTime={root.sent_at}>{shortly(root.sent_at)}</time>
           </p>
           <p class="text">{root.redacted_at === undefined ? root.text : t.removed}</p>
+          {root.files && <MessageFiles files={root.files} />}
         </blockquote>
       )}
-      <Messages room={room} thread={thread} editing={editing} setEditing={setEditing} />
+      <Messages room={room} thread={thread} at={at} editing={editing} setEditing={setEditing} />
       <Composer
         place={`${room.name}/${seq}`}
         label={t.replyHere}
@@ -96,7 +100,7 @@ export function ThreadList({ room }: { room: Room }): VNode {
               <a href={hrefOf({ page: "room", room: room.name, side: message.seq })}>
                 <PersonFace user={message.sender_id} fallback={message.sender} />
                 <strong>{nameOf(message.sender_id, message.sender)}</strong>
-                <span class="last">{message.redacted_at === undefined ? message.text : t.removed}</span>
+                <span class="last">{message.redacted_at === undefined ? gistOf(message) : t.removed}</span>
                 <small>{t.replies(replies)}</small>
                 {unread > 0 && (
                   <span class="badge" role="img" aria-label={t.unread(unread)}>

@@ -2,6 +2,7 @@
 
 import type { Room } from "@quorate/client";
 import { chat } from "./chat.js";
+import { hasAttachments } from "./files/attachments.js";
 
 /** The threads that the user has answered in: the messages of a room are without theirs. */
 const answered = new WeakMap<Room, Set<number>>();
@@ -16,7 +17,7 @@ function hasUnsent(room: Room): boolean {
 }
 
 addEventListener("beforeunload", (event) => {
-  if (chat.rooms.some(hasUnsent)) {
+  if (chat.rooms.some(hasUnsent) || hasAttachments()) {
     event.preventDefault();
   }
 });

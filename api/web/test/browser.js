@@ -39,6 +39,10 @@ export function startBrowser() {
       "--disable-background-networking",
       "--disable-component-update",
       "--disable-sync",
+      "--no-proxy-server",
+      "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+      // A microphone that beeps.
+      "--use-fake-device-for-media-stream",
     ],
   });
 }

@@ -4,7 +4,12 @@
 import { readFile } from "node:fs/promises";
 import { createServer, request } from "node:http";
 
-const FILES = { "app.js": "text/javascript", "app.css": "text/css", "icon.svg": "image/svg+xml" };
+const FILES = {
+  "app.js": "text/javascript",
+  "worker.js": "text/javascript",
+  "app.css": "text/css",
+  "icon.svg": "image/svg+xml",
+};
 const dist = new URL("../dist/", import.meta.url);
 
 /** `at(node, all)` names the node that it stands before, and the URLs of all. */
@@ -17,7 +22,8 @@ export async function startFront() {
       "default-src 'none'",
       "script-src 'self'",
       "style-src 'self'",
-      "img-src 'self' data:",
+      `img-src 'self' data: ${nodes.join(" ")}`,
+      `media-src 'self' ${nodes.join(" ")}`,
       `connect-src 'self' ${nodes.join(" ")}`,
       "base-uri 'none'",
       "form-action 'none'",

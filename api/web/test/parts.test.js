@@ -104,3 +104,20 @@ quorate_elections_won_total{cause="timeout"} 0`);
   watched = watch(watched, reading(9000, 2, [[2, metrics({ sends: 31, slow: 1, refused: 9, won: 1 })]]));
   assert.deepEqual(watched.changes, changes);
 });
+
+test("the open page notifies by level, and not in the quiet hours of the user's time zone", async () => {
+  const { permits } = await load("push/rules");
+  const reasons = (level) => ["mention", "direct", "message"].filter((one) => permits({ level }, one, new Date()));
+  assert.deepEqual(["all", "mentions", "nothing"].map(reasons), [
+    ["mention", "direct", "message"],
+    ["mention", "direct"],
+    [],
+  ]);
+  const quiet = (from, to) =>
+    ["00:00", "06:59", "07:00", "21:59", "22:00"].filter((time) => {
+      const rules = { level: "all", quiet_hours: { from, to, time_zone: "Asia/Shanghai" } };
+      return !permits(rules, "direct", new Date(`2030-01-01T${time}+08:00`));
+    });
+  assert.deepEqual(quiet("22:00", "07:00"), ["00:00", "06:59", "22:00"]);
+  assert.deepEqual(quiet("07:00", "22:00"), ["07:00", "21:59"]);
+});

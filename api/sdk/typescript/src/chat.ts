@@ -1,11 +1,14 @@
 import { hasCode, isRefusal } from "./error.js";
 import type { FeedEvent, FeedEvents } from "./events.js";
 import { Feed } from "./feed.js";
+import type { Files } from "./files.js";
 import { pauseAfter } from "./nodes.js";
+import type { Notifications } from "./notifications.js";
 import { People } from "./people.js";
 import { Quorate, type QuorateOptions } from "./quorate.js";
 import type { Room } from "./room.js";
 import { Rooms, type Unread } from "./rooms.js";
+import type { SearchOptions, SearchPage } from "./search.js";
 import { Changes, Store, guarded } from "./store.js";
 import { sleep } from "./time.js";
 import type { Credentials, Invitation, Me, NewRoom, NewUser, Presence, User } from "./types.js";
@@ -86,6 +89,19 @@ export class Chat extends Store {
   /** Rooms that the user may `join()` or `decline()`. */
   get invitations(): readonly Invitation[] {
     return this.#invitations;
+  }
+
+  get files(): Files {
+    return this.quorate.files;
+  }
+
+  get notifications(): Notifications {
+    return this.quorate.notifications;
+  }
+
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words: string, options?: SearchOptions): Promise<SearchPage> {
+    return this.quorate.search(words, options);
   }
 
   /** A room in memory. */

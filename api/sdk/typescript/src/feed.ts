@@ -4,7 +4,7 @@ import { pauseAfter } from "./nodes.js";
 import { pathOf } from "./path.js";
 import type { Quorate } from "./quorate.js";
 import { SseDecoder } from "./sse.js";
-import { sleep, whenOnline } from "./time.js";
+import { sleep, whenFrozen, whenOnline } from "./time.js";
 import type { Stream } from "./transport.js";
 
 /** Nodes say something every 15 s. A connection that is silent for longer is dead. */
@@ -30,6 +30,7 @@ export class Feed {
   #position: string;
   #presence: readonly string[];
   #stream: Stream | undefined;
+  #isFrozen = false;
   /** Ends the pause before the next connection. */
   #hurry = new AbortController();
 
@@ -58,10 +59,15 @@ export class Feed {
     };
     signal.addEventListener("abort", hurry);
     const stop = whenOnline(hurry);
+    // A frozen page shows nothing, and its open feed would keep nodes from notifying the user.
+    const stopFreezing = whenFrozen((isFrozen) => {
+      this.#isFrozen = isFrozen;
+      hurry();
+    });
     try {
       for (let failures = 0; ;) {
         this.#hurry = new AbortController();
-        const hasHeard = await this.#connection(signal);
+        const hasHeard = !this.#isFrozen && (await this.#connection(signal));
         if (signal.aborted) {
           return;
         }
@@ -73,6 +79,7 @@ export class Feed {
     } finally {
       signal.removeEventListener("abort", hurry);
       stop();
+      stopFreezing();
     }
   }
 
@@ -90,8 +97,8 @@ export class Feed {
       return false;
     }
     this.#stream = stream;
-    if (presence !== this.#presence) {
-      // `watch()` could not close it yet.
+    if (presence !== this.#presence || this.#isFrozen) {
+      // `reconnect()` could not close it yet.
       stream.close();
     }
     let heardAt = Date.now();

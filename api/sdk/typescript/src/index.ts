@@ -1,10 +1,13 @@
 export { Chat, type ChatOptions, type ChatStatus } from "./chat.js";
 export { type ErrorCode, QuorateError } from "./error.js";
 export type { FeedEvents } from "./events.js";
-export type { PendingMessage, RoomMessage, StoredMessage } from "./message.js";
+export type { FileInfo, Files, LinkOptions, PictureSize, TransferOptions, UploadOptions } from "./files.js";
+export type { Draft, PendingMessage, RoomMessage, StoredMessage } from "./message.js";
+export type { Device, NotificationRules, Notifications, PushMessage, WebPush } from "./notifications.js";
 export { Quorate, type QuorateOptions, type TokenStorage } from "./quorate.js";
 export type { Room } from "./room.js";
 export type { Unread } from "./rooms.js";
 export type { components, paths } from "./schema.js";
+export type { SearchOptions, SearchPage, SearchResult } from "./search.js";
 export type { Thread } from "./thread.js";
 export type * from "./types.js";

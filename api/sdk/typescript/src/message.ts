@@ -1,6 +1,13 @@
 import type { EventOf } from "./events.js";
 import type { QuorateError } from "./error.js";
+import type { FileInfo } from "./files.js";
 import type { Message, NewMessage, Reaction } from "./types.js";
+
+/** A message to send. With files it needs no text. */
+export interface Draft extends Partial<Omit<NewMessage, "files">> {
+  /** As `files.upload()` gives them, or another message has them. One given by its id shows when the feed brings it. */
+  files?: readonly (FileInfo | string)[];
+}
 
 /** A message that the store has. */
 export interface StoredMessage extends Message {
@@ -15,7 +22,11 @@ export interface StoredMessage extends Message {
 }
 
 /** A message of this client that the store does not have yet, or has refused. */
-export interface PendingMessage extends NewMessage {
+export interface PendingMessage extends Draft {
+  text: string;
+  readonly files?: FileInfo[];
+  /** Of all its files, also those that were given by their ids. */
+  readonly fileIds?: string[];
   readonly state: "pending" | "failed";
   readonly key: string;
   readonly client_id: string;
@@ -68,7 +79,7 @@ export function edited<M extends Message>(message: M, { rev, text, edited_at, me
 }
 
 export function redacted<M extends Message>(message: M, { rev, redacted_at }: EventOf<"redact">["data"]): M {
-  const gone = { text: undefined, mentions: undefined, attributes: undefined };
+  const gone = { text: undefined, mentions: undefined, attributes: undefined, files: undefined };
   return { ...message, ...gone, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
 }
 

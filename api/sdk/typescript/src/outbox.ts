@@ -1,5 +1,13 @@
 import { QuorateError, isRefusal } from "./error.js";
-import { type PendingMessage, type RoomMessage, type Self, type StoredMessage, keyOf, stored } from "./message.js";
+import {
+  type Draft,
+  type PendingMessage,
+  type RoomMessage,
+  type Self,
+  type StoredMessage,
+  keyOf,
+  stored,
+} from "./message.js";
 import { randomId } from "./random.js";
 import type { Message, NewMessage, Sent } from "./types.js";
 
@@ -39,15 +47,21 @@ export class Outbox {
   }
 
   /** Resolves when the store has the message, or when it has failed. */
-  add(message: NewMessage): Promise<RoomMessage> {
+  add({ files, text = "", ...message }: Draft): Promise<RoomMessage> {
     if (this.#messages.length >= WAITING_MAX) {
       throw new RangeError(`${WAITING_MAX} messages wait already`);
     }
     // Throws if there is no JSON for it: it could never be sent, and all others would wait for it.
-    JSON.stringify(message);
+    JSON.stringify([text, message]);
     const client_id = message.client_id ?? randomId();
     const pending: PendingMessage = {
       ...message,
+      text,
+      ...(files
+        && files.length > 0 && {
+          files: files.filter((file) => typeof file !== "string"),
+          fileIds: files.map((file) => (typeof file === "string" ? file : file.id)),
+        }),
       client_id,
       state: "pending",
       key: keyOf(client_id),
@@ -150,7 +164,10 @@ export class Outbox {
 
   #stored(message: PendingMessage, sent: Sent): StoredMessage {
     const { status: _, ...known } = sent;
-    return stored({ kind: "text", ...bodyOf(message), ...known, sender_id: this.#room.me().id }, this.#room.me());
+    return stored(
+      { kind: "text", ...bodyOf(message), files: message.files, ...known, sender_id: this.#room.me().id },
+      this.#room.me(),
+    );
   }
 
   #settle(clientId: string, message: RoomMessage): void {
@@ -188,6 +205,6 @@ function again(message: PendingMessage): PendingMessage {
 
 /** Without what only this client knows of the message. */
 function bodyOf(message: PendingMessage): NewMessage & { client_id: string } {
-  const { text, client_id, kind, reply_to, attributes, thread, mentions } = message;
-  return { text, client_id, kind, reply_to, attributes, thread, mentions };
+  const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
 }

@@ -1,10 +1,14 @@
 import type { Answer, AnyInput, Inputs, Method, Path } from "./calls.js";
 import { hasCode } from "./error.js";
+import { Files } from "./files.js";
 import { Nodes } from "./nodes.js";
+import { Notifications } from "./notifications.js";
 import { pathOf } from "./path.js";
 import { later } from "./position.js";
 import { randomId } from "./random.js";
+import { type SearchOptions, type SearchPage, search } from "./search.js";
 import { Store } from "./store.js";
+import type { Transfer } from "./transfer.js";
 import { type Request, type Stream, type Times, Transport } from "./transport.js";
 import type { Credentials, NewUser, Session } from "./types.js";
 
@@ -44,6 +48,7 @@ const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** Repeating these changes nothing, so no node has to remember a key for a day. */
 const WITHOUT_KEY: readonly string[] = [
+  "/v1/files/{file}/link",
   "/v1/presence",
   "/v1/receipts",
   "/v1/rooms/{room}/receipts",
@@ -58,6 +63,8 @@ const WITHOUT_KEY: readonly string[] = [
  * renewed, or ends.
  */
 export class Quorate extends Store {
+  readonly files: Files = new Files(this);
+  readonly notifications: Notifications = new Notifications(this);
   readonly #options: QuorateOptions;
   readonly #times: Times;
   readonly #nodes: Nodes;
@@ -157,6 +164,18 @@ export class Quorate extends Store {
 
   delete<P extends Path<"delete">>(path: P, ...input: Inputs<"delete", P>): Promise<Answer<"delete", P>> {
     return this.#call("delete", path, input);
+  }
+
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words: string, options: SearchOptions = {}): Promise<SearchPage> {
+    return search(this, words, options);
+  }
+
+  /** @internal A call that moves a file. A node may be silent for `moreMs` longer than in other calls. */
+  transfer(method: Method, path: string, input: AnyInput, transfer: Transfer, moreMs: number): Promise<Blob> {
+    const request = { ...this.#request(method, path, input, undefined), transfer };
+    const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
+    return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
   }
 
   /** @internal The beginning of an endless answer. */

@@ -1,5 +1,5 @@
 import type { FeedEvent } from "./events.js";
-import type { RoomMessage, Self } from "./message.js";
+import type { Draft, RoomMessage, Self } from "./message.js";
 import { Outbox } from "./outbox.js";
 import type { Quorate } from "./quorate.js";
 import { Receipts } from "./receipts.js";
@@ -7,7 +7,7 @@ import { type Changes, Store, forgetUnwatched } from "./store.js";
 import { withEdit, withMessage, withRead, withRoom } from "./summary.js";
 import { Thread } from "./thread.js";
 import { type Page, Timeline } from "./timeline.js";
-import type { NewMessage, Pin, Summary } from "./types.js";
+import type { Pin, Summary } from "./types.js";
 import { OwnTyping, Typists } from "./typing.js";
 
 /** What a room needs of its chat. */
@@ -171,7 +171,7 @@ export class Room extends Store {
    * Shows the message at once, and sends it after those before it. Resolves when the store has it or it has failed:
    * then its `state` is "failed".
    */
-  async send(message: string | NewMessage): Promise<RoomMessage> {
+  async send(message: string | Draft): Promise<RoomMessage> {
     this.#typing.sent();
     const sent = this.#outbox.add(typeof message === "string" ? { text: message } : message);
     if (this.#timeline.hasNewer) {

@@ -175,6 +175,66 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/files": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Upload a file
+         * @description The body is the file. It is removed when no message and no avatar has named it for a day.
+         */
+        post: operations["uploadFile"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/files/{file}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read a file, a part of it, or a smaller picture
+         * @description For its sender, for readers of a message that names it, and for all if it is an avatar.
+         */
+        get: operations["getFile"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/files/{file}/link": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Make a link that needs no token
+         * @description Good on every node for 15 minutes, as long as the caller may read the file.
+         */
+        post: operations["linkFile"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/locks": {
         parameters: {
             query?: never;
@@ -328,6 +388,44 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/me/devices": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List where the caller is notified */
+        get: operations["listDevices"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/devices/{device}/push": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Have notifications sent to a device
+         * @description Give `url` or `web_push`. A user has up to 20 devices; each goes with the session that registered it.
+         */
+        put: operations["putDevice"];
+        post?: never;
+        /** Stop notifications to a device */
+        delete: operations["deleteDevice"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/me/invitations": {
         parameters: {
             query?: never;
@@ -338,6 +436,24 @@ export interface paths {
         /** List where the caller is invited */
         get: operations["listInvitations"];
         put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/me/notifications": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Read what the caller is notified of */
+        get: operations["getNotifications"];
+        /** Choose what the caller is notified of */
+        put: operations["putNotifications"];
         post?: never;
         delete?: never;
         options?: never;
@@ -379,6 +495,23 @@ export interface paths {
          * @description Whoever follows a feed is online by himself. What is said here ends with his last feed.
          */
         put: operations["putPresence"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/push/key": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Read the key that browsers subscribe with */
+        get: operations["getPushKey"];
+        put?: never;
         post?: never;
         delete?: never;
         options?: never;
@@ -958,6 +1091,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/search": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Search messages
+         * @description In the rooms that the caller is a member of; for root, in all. 409 on a node with `--search off`.
+         */
+        get: operations["search"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/sessions": {
         parameters: {
             query?: never;
@@ -1275,7 +1428,7 @@ export interface components {
             [key: string]: components["schemas"]["AnyValue"];
         };
         /**
-         * @description The address of a picture, up to 2048 bytes. Nodes never ask for it.
+         * @description A picture: its `https://` address, or a file's id.
          * @example https://example.org/alice.png
          */
         Avatar: string;
@@ -1321,6 +1474,8 @@ export interface components {
         BatchMessage: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
+            /** @description Ids of files that the sender may read. */
+            files?: components["schemas"]["FileId"][];
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
@@ -1416,6 +1571,11 @@ export interface components {
          * @example phone
          */
         Device: string;
+        /** @enum {string} */
+        DeviceKind: "web_hook" | "web_push";
+        DeviceList: {
+            devices: components["schemas"]["PushDevice"][];
+        };
         /**
          * Format: quorate-display-name
          * @description Up to 256 bytes without control characters.
@@ -1441,6 +1601,12 @@ export interface components {
          * @example alice@example.org
          */
         Email: string;
+        ExcerptPart: {
+            /** @description It is what was searched for. */
+            match: boolean;
+            /** @description Plain text, never markup. */
+            text: string;
+        };
         /** @description Something that concerns the caller. */
         FeedEvent: {
             data: unknown;
@@ -1483,6 +1649,30 @@ export interface components {
         /** @description Up to which change the reader has been told. */
         FeedPlace: {
             rev: components["schemas"]["Rev"];
+        };
+        /** @description An upload. It never changes. */
+        File: {
+            bytes: number;
+            /** @description SHA-256 of the bytes, in lower-case hex. */
+            digest: string;
+            height?: number;
+            id: components["schemas"]["FileId"];
+            name?: string;
+            /** @description The media type, as the node tells it from the first bytes. */
+            type: string;
+            /** @description Of a picture as it is shown, in pixels. */
+            width?: number;
+        };
+        /**
+         * @description What an upload was given as its `id`.
+         * @example 3f2a9c0b7d4e41f68a5b6c7d8e9f0a1b
+         */
+        FileId: string;
+        /** @description Whoever has it may read the file for some minutes, without a token. */
+        FileLink: {
+            expires_at: components["schemas"]["Time"];
+            /** @description A path with a query, good on every node. */
+            url: string;
         };
         /** @description Follows everything that concerns the caller, as `GET /v1/stream` does. Another one takes the place of the first. */
         Follow: {
@@ -1712,6 +1902,7 @@ export interface components {
             /** @description How many messages of the room count as unread, up to this one; absent where it is 0. */
             count?: number;
             edited_at?: components["schemas"]["Time"];
+            files?: components["schemas"]["File"][];
             kind: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             redacted_at?: components["schemas"]["Time"];
@@ -1790,6 +1981,8 @@ export interface components {
         NewMessage: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
+            /** @description Ids of files that the sender may read. */
+            files?: components["schemas"]["FileId"][];
             kind?: components["schemas"]["Kind"];
             mentions?: components["schemas"]["Mentions"];
             reply_to?: components["schemas"]["MessageSeq"];
@@ -1864,6 +2057,16 @@ export interface components {
         NodeId: number;
         /** @description A body without a field, and an answer that has nothing to say yet. */
         Nothing: Record<string, never>;
+        /**
+         * @description Which messages notify. `mentions` includes all messages of direct rooms.
+         * @enum {string}
+         */
+        NotificationLevel: "all" | "mentions" | "nothing";
+        /** @description For all devices of a user. */
+        NotificationSettings: {
+            level: components["schemas"]["NotificationLevel"];
+            quiet_hours?: components["schemas"]["QuietHours"];
+        };
         /** @description What an admin says of a session that he opens for somebody. */
         OpenSession: {
             device?: components["schemas"]["Device"];
@@ -1935,7 +2138,7 @@ export interface components {
         /** @description As it goes out. */
         Problem: {
             /** @enum {string} */
-            code: "already_exists" | "bad_request" | "banned" | "commit_unknown" | "conflict" | "disk_full" | "forbidden" | "idempotency_mismatch" | "internal" | "invalid" | "lock_held" | "lock_lost" | "method_not_allowed" | "no_leader" | "not_a_member" | "not_found" | "not_ready" | "overloaded" | "position_expired" | "precondition_failed" | "rate_limited" | "shutting_down" | "too_large" | "unauthenticated" | "unsupported_media_type";
+            code: "already_exists" | "bad_request" | "banned" | "commit_unknown" | "conflict" | "disk_full" | "forbidden" | "idempotency_mismatch" | "internal" | "invalid" | "lock_held" | "lock_lost" | "method_not_allowed" | "no_leader" | "not_a_member" | "not_found" | "not_ready" | "overloaded" | "position_expired" | "precondition_failed" | "range_not_satisfiable" | "rate_limited" | "shutting_down" | "too_large" | "unauthenticated" | "unsupported_media_type";
             detail: string;
             holders?: components["schemas"]["LockHolder"][];
             oldest?: string;
@@ -1948,8 +2151,37 @@ export interface components {
             title: string;
             type: string;
         };
+        PushDevice: {
+            created_at: components["schemas"]["Time"];
+            device: components["schemas"]["Name"];
+            kind: components["schemas"]["DeviceKind"];
+            rev: components["schemas"]["Rev"];
+            /** @description The device is removed when this session ends. */
+            session?: components["schemas"]["Rev"];
+            /** @description The web hook, or the endpoint of the subscription. */
+            url: string;
+        };
+        PushKey: {
+            /** @description In base64url: the `applicationServerKey` of a browser's subscription. */
+            public_key: string;
+        };
+        /** @description Where a device is reached: one of the two. */
+        PushTarget: {
+            /** @description A web hook, which gets each notification as JSON in a POST. */
+            url?: string;
+            web_push?: components["schemas"]["WebPush"];
+        };
         PutMember: {
             role?: components["schemas"]["Role"];
+        };
+        /** @description A part of each day without notifications. It may pass midnight. */
+        QuietHours: {
+            /** @description Such as `22:00`. */
+            from: string;
+            /** @description Such as `Europe/Berlin`. */
+            time_zone: string;
+            /** @description Such as `07:00`. */
+            to: string;
         };
         /** @description A reaction to a message, with how many have it. */
         Reaction: {
@@ -2165,6 +2397,18 @@ export interface components {
             /** @description No notifications. */
             muted: boolean;
         };
+        SearchPage: {
+            /** @description False: results may be missing, for example while the node builds its index. */
+            complete: boolean;
+            next_cursor?: string;
+            results: components["schemas"]["SearchResult"][];
+        };
+        SearchResult: {
+            /** @description Up to 200 characters around the first match, with `…` where the text was cut. */
+            excerpt: components["schemas"]["ExcerptPart"][];
+            message: components["schemas"]["Message"];
+            room: string;
+        };
         Sent: {
             rev: components["schemas"]["Rev"];
             room: components["schemas"]["Name"];
@@ -2283,6 +2527,8 @@ export interface components {
         SocketPost: {
             attributes?: components["schemas"]["Attributes"];
             client_id?: components["schemas"]["ClientId"];
+            /** @description Ids of files that the sender may read. */
+            files?: components["schemas"]["FileId"][];
             id: components["schemas"]["FrameId"];
             /** @description As the header `Idempotency-Key`. */
             idempotency_key?: components["schemas"]["FrameKey"];
@@ -2453,7 +2699,7 @@ export interface components {
         };
         User: {
             attributes?: components["schemas"]["Attributes"];
-            /** @description The address of a picture. */
+            /** @description The address of a picture, or a file's id. */
             avatar?: components["schemas"]["Avatar"];
             created_at: components["schemas"]["Time"];
             display_name: components["schemas"]["DisplayName"];
@@ -2491,6 +2737,16 @@ export interface components {
             nodes: components["schemas"]["NodeHash"][];
             revision: number;
         };
+        /** @description What a browser's `PushSubscription.toJSON()` gives. Its other fields are ignored. */
+        WebPush: {
+            endpoint: string;
+            keys: components["schemas"]["WebPushKeys"];
+        };
+        /** @description Both in base64url. */
+        WebPushKeys: {
+            auth: string;
+            p256dh: string;
+        };
     };
     responses: never;
     parameters: {
@@ -2504,8 +2760,12 @@ export interface components {
         "header-If-None-Match": string;
         /** @description Only if the entity does not exist. */
         "header-If-None-Match-of-a-write": "*";
+        /** @description The range only if the file has this tag, else the whole file. */
+        "header-If-Range": string;
         /** @description Go on behind the event with this id. Wins over `after`. */
         "header-Last-Event-ID": string;
+        /** @description One range, such as `bytes=0-1023`. Anything else is answered with the whole file. */
+        "header-Range": string;
         /** @description How long the node may work on it. */
         "header-Request-Timeout-Ms": number;
         /** @description Wait until the node reflects this position, which a node gave. */
@@ -2516,6 +2776,10 @@ export interface components {
         "header-X-Request-Id": string;
         /** @description The `backup` of the answer that began it. */
         "path-backup": components["schemas"]["Name"];
+        /** @description The caller's name for the device, percent-encoded. */
+        "path-device": components["schemas"]["Name"];
+        /** @description The file's id. */
+        "path-file": components["schemas"]["FileId"];
         /** @description The node's id. */
         "path-id": components["schemas"]["NodeId"];
         /** @description An emoji or a short word, percent-encoded. */
@@ -2538,6 +2802,8 @@ export interface components {
         "path-user": components["schemas"]["Name"];
         /** @description The messages behind this seq. */
         "query-after": number;
+        /** @description Only messages sent at this time or later. */
+        "query-after-of-search": string;
         /** @description `true`: the rooms of everybody. For admins. */
         "query-all": "true" | "false";
         /** @description The messages with this seq in the middle. */
@@ -2546,8 +2812,12 @@ export interface components {
         "query-at": string;
         /** @description The messages up to the one before this seq. */
         "query-before": number;
+        /** @description Only messages sent before this time. */
+        "query-before-of-search": string;
         /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
         "query-cursor": string;
+        /** @description A picture that is at most so many pixels high. */
+        "query-height": number;
         /** @description The user with this id; the same, also together with `name`. */
         "query-id": number[];
         /** @description The claim `iss` of its tokens. */
@@ -2556,8 +2826,14 @@ export interface components {
         "query-level": "linearizable" | "local";
         /** @description At most so many. */
         "query-limit": number;
+        /** @description In the place of a token, as `linkFile` made it. */
+        "query-link": string;
         /** @description This user; may be there several times. The answer has those that there are, and no further page. */
         "query-name": string[];
+        /** @description What readers see: 1 to 255 bytes without control characters, slashes and backslashes. */
+        "query-name-of-a-file": string;
+        /** @description `best`: short messages and those that have the words often come first. */
+        "query-order": "best" | "newest";
         /** @description Everything behind it; without it, from now on. */
         "query-position": string;
         /** @description Up to 500 users whose `presence` events are to come too. */
@@ -2566,10 +2842,16 @@ export interface components {
         "query-public": "true" | "false";
         /** @description Of these, those with this in name or title. A page may have fewer, and a `next_cursor`. */
         "query-q": string;
+        /** @description Words that a message must all have, in any case and with any accents; those in double quotes side by side. */
+        "query-q-of-search": string;
         /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
         "query-redirect": "true" | "false";
         /** @description Only this room. */
         "query-room": string;
+        /** @description Only this room, which may be any that the caller can read. */
+        "query-room-of-search": string;
+        /** @description Only messages of this user. */
+        "query-sender": string;
         /** @description The claim `sub`. */
         "query-subject": string;
         /** @description The fencing token of the grant. */
@@ -2580,6 +2862,8 @@ export interface components {
         "query-verbose": "" | "true" | "false";
         /** @description Where there is nothing yet, wait so long for it. */
         "query-wait_ms": number;
+        /** @description A picture that is at most so many pixels wide. */
+        "query-width": number;
         /** @description `reactions`: each message has its `reactions`, as `listReactions` answers them. `replies`: messages that were answered in a thread have `replies`, how many, and `last_reply`, a seq. */
         "query-with": "reactions" | "replies" | "reactions,replies";
     };
@@ -2819,6 +3103,97 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Room"];
+                };
+            };
+        };
+    };
+    uploadFile: {
+        parameters: {
+            query?: {
+                /** @description What readers see: 1 to 255 bytes without control characters, slashes and backslashes. */
+                name?: components["parameters"]["query-name-of-a-file"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/octet-stream": string;
+            };
+        };
+        responses: {
+            /** @description Created. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["File"];
+                };
+            };
+        };
+    };
+    getFile: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description A picture that is at most so many pixels wide. */
+                width?: components["parameters"]["query-width"];
+                /** @description A picture that is at most so many pixels high. */
+                height?: components["parameters"]["query-height"];
+                /** @description In the place of a token, as `linkFile` made it. */
+                link?: components["parameters"]["query-link"];
+            };
+            header?: never;
+            path: {
+                /** @description The file's id. */
+                file: components["parameters"]["path-file"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "*/*": unknown;
+                };
+            };
+            /** @description The range that was asked for. */
+            206: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "*/*": unknown;
+                };
+            };
+        };
+    };
+    linkFile: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path: {
+                /** @description The file's id. */
+                file: components["parameters"]["path-file"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["FileLink"];
                 };
             };
         };
@@ -3157,6 +3532,81 @@ export interface operations {
             };
         };
     };
+    listDevices: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeviceList"];
+                };
+            };
+        };
+    };
+    putDevice: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The caller's name for the device, percent-encoded. */
+                device: components["parameters"]["path-device"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PushTarget"];
+            };
+        };
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    deleteDevice: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The caller's name for the device, percent-encoded. */
+                device: components["parameters"]["path-device"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listInvitations: {
         parameters: {
             query?: {
@@ -3177,6 +3627,54 @@ export interface operations {
                 content: {
                     "application/json": components["schemas"]["InvitationList"];
                 };
+            };
+        };
+    };
+    getNotifications: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["NotificationSettings"];
+                };
+            };
+        };
+    };
+    putNotifications: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NotificationSettings"];
+            };
+        };
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
             };
         };
     };
@@ -3253,6 +3751,29 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+        };
+    };
+    getPushKey: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PushKey"];
+                };
             };
         };
     };
@@ -4459,6 +4980,45 @@ export interface operations {
                     [name: string]: unknown;
                 };
                 content?: never;
+            };
+        };
+    };
+    search: {
+        parameters: {
+            query: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description Words that a message must all have, in any case and with any accents; those in double quotes side by side. */
+                q: components["parameters"]["query-q-of-search"];
+                /** @description Only this room, which may be any that the caller can read. */
+                room?: components["parameters"]["query-room-of-search"];
+                /** @description Only messages of this user. */
+                sender?: components["parameters"]["query-sender"];
+                /** @description Only messages sent before this time. */
+                before?: components["parameters"]["query-before-of-search"];
+                /** @description Only messages sent at this time or later. */
+                after?: components["parameters"]["query-after-of-search"];
+                /** @description `best`: short messages and those that have the words often come first. */
+                order?: components["parameters"]["query-order"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SearchPage"];
+                };
             };
         };
     };

@@ -1,11 +1,11 @@
 import { hasCode } from "./error.js";
 import type { FeedEvent } from "./events.js";
-import { type RoomMessage, edited, redacted } from "./message.js";
+import { type Draft, type RoomMessage, edited, redacted } from "./message.js";
 import type { Outbox } from "./outbox.js";
 import type { RoomContext } from "./room.js";
 import { Store } from "./store.js";
 import { type Page, Timeline } from "./timeline.js";
-import type { Message, NewMessage, ThreadPage } from "./types.js";
+import type { Message, ThreadPage } from "./types.js";
 
 const PAGE = 100;
 
@@ -75,7 +75,7 @@ export class Thread extends Store {
   }
 
   /** As `Room.send`, into this thread. */
-  async send(message: string | NewMessage): Promise<RoomMessage> {
+  async send(message: string | Draft): Promise<RoomMessage> {
     const answer = typeof message === "string" ? { text: message } : message;
     const sent = this.#outbox.add({ ...answer, thread: this.seq });
     // Who sends wants to see it, after the newest answers.

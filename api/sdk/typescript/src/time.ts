@@ -19,3 +19,21 @@ export function whenOnline(listener: () => void): () => void {
   page.addEventListener?.("online", listener);
   return () => page.removeEventListener?.("online", listener);
 }
+
+/** Calls the listener when a browser freezes the page or lets it go on, until the returned function is called. */
+export function whenFrozen(listener: (isFrozen: boolean) => void): () => void {
+  const page: Partial<Pick<Window, "document">> = globalThis;
+  const listening = new AbortController();
+  for (const name of ["freeze", "resume"]) {
+    page.document?.addEventListener(
+      name,
+      () => {
+        listener(name === "freeze");
+      },
+      { signal: listening.signal },
+    );
+  }
+  return () => {
+    listening.abort();
+  };
+}

@@ -2,6 +2,7 @@ import { QuorateError } from "./error.js";
 import { type Node, type Nodes, pauseAfter } from "./nodes.js";
 import type { Problem } from "./types.js";
 import { sleep } from "./time.js";
+import type { Transfer } from "./transfer.js";
 
 /** A node gets so much less time than the client waits, so that its own words about a time-out arrive. */
 const GRACE_MS = 500;
@@ -11,6 +12,8 @@ const REQUEST_TIMEOUT_MAX_MS = 60_000;
 const CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
 /** These concern one node, and another may serve at once: `Retry-After` would be longer than a failover takes. */
 const ABOUT_ONE_NODE: readonly string[] = ["no_leader", "not_ready", "shutting_down"];
+/** In so many attempts, the time in which a file moves is added to the deadline. After that it counts. */
+const TRANSFERS_MAX = 5;
 
 /** One logical request. All its attempts send the same, and repeating it must be safe. */
 export interface Request {
@@ -19,6 +22,8 @@ export interface Request {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
+  /** For a file, in either direction. */
+  readonly transfer?: Transfer;
 }
 
 export interface Times {
@@ -61,6 +66,11 @@ export class Transport {
     }));
   }
 
+  /** As `call`, for an answer that need not be text. */
+  async blob(request: Request, times: Times, signal?: AbortSignal): Promise<Blob> {
+    return this.#perform(request, times, signal, (response) => response.blob());
+  }
+
   /** An answer that goes on: only its beginning has to come in time. */
   async open(request: Request, times: Times, signal: AbortSignal): Promise<Stream> {
     return this.#perform(request, times, signal, (response, abort, node) => {
@@ -85,12 +95,14 @@ export class Transport {
     signal: AbortSignal | undefined,
     take: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
   ): Promise<T> {
-    const deadline = performance.now() + deadlineMs;
+    let deadline = performance.now() + deadlineMs;
+    let transfers = 0;
     let uncertain = false;
     let throttled = 0;
     let pauseMs = 0;
     let last: Again["problem"] = { detail: "" };
     for (;;) {
+      signal?.throwIfAborted();
       const { node, waitMs } = this.#nodes.choose(performance.now());
       const leftMs = deadline - performance.now();
       pauseMs = Math.max(pauseMs, waitMs);
@@ -108,7 +120,14 @@ export class Transport {
         continue;
       }
       const budgetMs = Math.min(attemptMs + GRACE_MS, leftMs);
-      const outcome = await this.#attempt(node, request, budgetMs, signal, take);
+      const began = performance.now();
+      let movedAt = began;
+      const outcome = await this.#attempt(node, request, budgetMs, signal, take, () => {
+        movedAt = performance.now();
+      });
+      if (movedAt > began && transfers++ < TRANSFERS_MAX) {
+        deadline += movedAt - began;
+      }
       if ("answer" in outcome) {
         this.#nodes.served(node);
         return outcome.answer;
@@ -138,6 +157,7 @@ export class Transport {
     budgetMs: number,
     signal: AbortSignal | undefined,
     take: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
+    moved: () => void,
   ): Promise<{ answer: T } | { refused: Problem } | { again: Again }> {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
@@ -145,16 +165,25 @@ export class Transport {
       abort.abort();
     };
     signal?.addEventListener("abort", stop, { once: true });
-    const timer = setTimeout(stop, budgetMs);
+    let timer = setTimeout(stop, budgetMs);
+    const goOn = () => {
+      if (!abort.signal.aborted) {
+        clearTimeout(timer);
+        timer = setTimeout(stop, budgetMs);
+        moved();
+      }
+    };
     try {
-      const response = await fetch(node.url + request.path, {
+      const url = node.url + request.path;
+      const attempt = {
         method: request.method,
         headers: { ...request.headers, "request-timeout-ms": String(nodeTimeMs(budgetMs)) },
         body: request.body ?? null,
         cache: "no-store",
         credentials: "omit",
         signal: abort.signal,
-      });
+      } as const;
+      const response = await (request.transfer ? request.transfer(url, attempt, goOn) : fetch(url, attempt));
       if (response.ok) {
         return { answer: await take(response, stop, node) };
       }
@@ -171,6 +200,10 @@ export class Transport {
       const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
       return { again: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
+      if (request.transfer) {
+        // A refusal may come before the whole file is sent.
+        stop();
+      }
       clearTimeout(timer);
       signal?.removeEventListener("abort", stop);
     }

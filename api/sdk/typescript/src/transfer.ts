@@ -1,0 +1,100 @@
+// Requests and answers whose bodies take long. Each says when bytes move, so that only silence counts as a failure.
+
+/** Sends one attempt, in place of `fetch`. */
+export type Transfer = (url: string, attempt: Attempt, moved: () => void) => Promise<Response>;
+
+interface Attempt extends RequestInit {
+  method: string;
+  headers: Record<string, string>;
+  signal: AbortSignal;
+}
+
+/** Begins again at 0 with another node. `total` is 0 where a proxy does not tell it. */
+export type Progress = (bytes: number, total: number) => void;
+
+/** Progress is told in these steps. A `Blob` in memory would stream as one piece. */
+const PIECE_BYTES = 64 * 1024;
+
+export function sending(content: Blob, progress: Progress): Transfer {
+  return (url, attempt, moved) => {
+    progress(0, content.size);
+    const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
+    return send(url, attempt, content, (bytes) => {
+      moved();
+      progress(bytes, content.size);
+    });
+  };
+}
+
+export function receiving(progress: Progress): Transfer {
+  return async (url, attempt, moved) => {
+    const response = await fetch(url, attempt);
+    if (!response.ok || !response.body) {
+      return response;
+    }
+    const total = Number(response.headers.get("content-length"));
+    let bytes = 0;
+    const counted = new TransformStream<Uint8Array, Uint8Array>({
+      transform(piece, next) {
+        bytes += piece.length;
+        moved();
+        progress(bytes, total);
+        next.enqueue(piece);
+      },
+    });
+    return new Response(response.body.pipeThrough(counted), response);
+  };
+}
+
+/** The `fetch` of browsers tells no progress, and streams a request only over HTTP/2. */
+async function sendInBrowser(
+  url: string,
+  attempt: Attempt,
+  content: Blob,
+  sent: (bytes: number) => void,
+): Promise<Response> {
+  const request = new XMLHttpRequest();
+  request.open(attempt.method, url);
+  for (const [name, value] of Object.entries(attempt.headers)) {
+    request.setRequestHeader(name, value);
+  }
+  request.upload.onprogress = ({ loaded }) => {
+    sent(loaded);
+  };
+  attempt.signal.addEventListener("abort", () => {
+    request.abort();
+  });
+  await new Promise((ended) => {
+    request.onloadend = ended;
+    request.send(content);
+  });
+  if (request.status === 0) {
+    throw new TypeError("the connection was lost");
+  }
+  const headers = new Headers();
+  for (const [, name = "", value = ""] of request.getAllResponseHeaders().matchAll(/^([^:\s]+): (.*)$/gm)) {
+    headers.append(name, value);
+  }
+  return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
+}
+
+function sendAsStream(url: string, attempt: Attempt, content: Blob, sent: (bytes: number) => void): Promise<Response> {
+  let bytes = 0;
+  const body = new ReadableStream<Uint8Array>({
+    async pull(stream) {
+      if (bytes === content.size || attempt.signal.aborted) {
+        stream.close();
+        return;
+      }
+      const piece = new Uint8Array(await content.slice(bytes, bytes + PIECE_BYTES).arrayBuffer());
+      bytes += piece.length;
+      stream.enqueue(piece);
+      sent(bytes);
+    },
+  });
+  // With the length, a node refuses what is too large at once.
+  const headers = { ...attempt.headers, "content-length": String(content.size) };
+  // Node keeps a copy of the whole body if it might have to follow a redirect.
+  const streamed = { duplex: "half", redirect: "error", window: null } as const;
+  return fetch(url, { ...attempt, ...streamed, headers, body });
+}

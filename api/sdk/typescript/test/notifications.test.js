@@ -1,0 +1,45 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { Quorate } from "../dist/index.js";
+import { startCluster } from "./cluster.js";
+import { startEndpoint } from "./endpoint.js";
+import { newPerson } from "./people.js";
+
+let cluster;
+
+before(async () => {
+  cluster = await startCluster({ nodes: 1, settings: ["--outgoing-allow", "127.0.0.1/32"] });
+});
+
+after(() => cluster?.stop());
+
+test("rules are kept", async (t) => {
+  const { notifications } = await newPerson(t, cluster.urls);
+  assert.deepEqual(await notifications.rules(), { level: "mentions" });
+  const rules = { level: "all", quiet_hours: { from: "22:00", to: "07:00", time_zone: "Europe/Berlin" } };
+  await notifications.setRules(rules);
+  assert.deepEqual(await notifications.rules(), rules);
+});
+
+test("a web hook and a browser are notified, and can be removed", { timeout: 60_000 }, async (t) => {
+  const away = new Quorate({ nodes: cluster.urls });
+  await away.signUp({ user: "away", password: "correct horse" });
+  const { notifications } = away;
+  const [hook, browser] = [await startEndpoint(t), await startEndpoint(t)];
+  assert.equal(Buffer.from(await notifications.publicKey(), "base64url").length, 65);
+  await notifications.setDevice("pager#1", { url: hook.url });
+  await notifications.setDevice("laptop", browser.subscription);
+  await assert.rejects(notifications.setDevice("half", { endpoint: hook.url }), TypeError);
+
+  const ann = await newPerson(t, cluster.urls);
+  await (await ann.direct("away")).send("Tea?");
+  for (const endpoint of [hook, browser]) {
+    const { user, sender, text, reason } = await endpoint.next();
+    assert.deepEqual([user, sender, text, reason], ["away", ann.me.user, "Tea?", "direct"]);
+  }
+  await notifications.removeDevice("pager#1");
+  assert.deepEqual(
+    (await notifications.devices()).map(({ device }) => device),
+    ["laptop"],
+  );
+});

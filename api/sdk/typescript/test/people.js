@@ -1,0 +1,11 @@
+import { Chat } from "../dist/index.js";
+
+let people = 0;
+
+/** Somebody new, signed in, who begins with the first of these nodes; closed after the test. */
+export async function newPerson(t, nodes, options = {}) {
+  const chat = new Chat({ nodes, random: () => 0, ...options });
+  t.after(() => chat.close());
+  await chat.signUp({ user: `person-${(people += 1)}`, password: "correct horse" });
+  return chat;
+}

@@ -1,0 +1,59 @@
+// What is open stands in the address, so that a reload, the back button and a link lead there.
+
+/** Beside a conversation: its people, its threads, or one of them. */
+export type Side = "people" | "threads" | number;
+
+export type Route =
+  | { page: "home" }
+  | { page: "cluster" }
+  | { page: "search"; question?: Record<string, string> }
+  /** `at` is a message to show: in the thread if `side` is one, else in the conversation. */
+  | { page: "room"; room: string; side?: Side | undefined; at?: number | undefined };
+
+export function hrefOf(route: Route): string {
+  switch (route.page) {
+    case "home":
+      return "#/";
+    case "cluster":
+      return "#/cluster";
+    case "search":
+      return `#/search${queryOf(route.question ?? {})}`;
+    case "room": {
+      const side = route.side === undefined ? "" : `/${route.side}`;
+      return `#/room/${encodeURIComponent(route.room)}${side}${queryOf({ at: String(route.at ?? "") })}`;
+    }
+  }
+}
+
+export function parseRoute(hash: string): Route {
+  const [path = "", query] = hash.split("?");
+  const [, page, name, side] = path.split("/");
+  const values = Object.fromEntries(new URLSearchParams(query));
+  if (page === "cluster") {
+    return { page };
+  }
+  if (page === "search") {
+    return { page, question: values };
+  }
+  if (page !== "room" || !name) {
+    return { page: "home" };
+  }
+  try {
+    return { page, room: decodeURIComponent(name), side: parseSide(side), at: parseSeq(values.at) };
+  } catch {
+    return { page: "home" };
+  }
+}
+
+function queryOf(values: Record<string, string>): string {
+  const query = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
+  return query === "" ? "" : `?${query}`;
+}
+
+function parseSide(text = ""): Side | undefined {
+  return text === "people" || text === "threads" ? text : parseSeq(text);
+}
+
+function parseSeq(text = ""): number | undefined {
+  return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+}

@@ -1,0 +1,185 @@
+// The ways in which files get into a message that is being written.
+
+import type { RefObject, VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Icon } from "../icons.js";
+import { useStore } from "../live.js";
+import { focusField } from "../text-field.js";
+import { t } from "../texts.js";
+import { type Attachment, Attachments } from "./attachments.js";
+import { explainUpload, fileName, kindOf, sizeOf } from "./describe.js";
+import { Player } from "./shown.js";
+import { Thumbnail } from "./thumbnail.js";
+
+interface Properties {
+  attachments: Attachments;
+  /** Where the user writes. */
+  field: RefObject<HTMLTextAreaElement | null>;
+}
+
+const hasFiles = (event: DragEvent) => event.dataTransfer?.types.includes("Files") === true;
+
+// A file that is dropped beside a conversation would take the place of the page.
+addEventListener("dragover", (event) => {
+  if (event.dataTransfer && hasFiles(event) && !event.defaultPrevented) {
+    event.preventDefault();
+    event.dataTransfer.dropEffect = "none";
+  }
+});
+
+export function useAttachments(place: string): Attachments {
+  const attachments = Attachments.of(place);
+  useStore(attachments);
+  useLayoutEffect(
+    () => () => {
+      Attachments.leave(place);
+    },
+    [place],
+  );
+  return attachments;
+}
+
+/** The button. It also takes what is pasted into the field, or dropped on the conversation. */
+export function Attach({ attachments, field }: Properties): VNode {
+  const chooser = useRef<HTMLInputElement>(null);
+  const [isOver, setIsOver] = useState(false);
+  const add = (files: FileList | null | undefined) => {
+    attachments.add(files ?? []);
+    focusField(field.current);
+  };
+
+  useLayoutEffect(() => {
+    const area = chooser.current?.closest<HTMLElement>("main, aside");
+    const listening = new AbortController();
+    const { signal } = listening;
+    const drag = (event: DragEvent) => {
+      if (hasFiles(event)) {
+        event.preventDefault();
+        setIsOver(event.type === "dragover" || area?.contains(event.relatedTarget as Node | null) === true);
+        if (event.type === "drop") {
+          add(event.dataTransfer?.files);
+        }
+      }
+    };
+    const paste = (event: ClipboardEvent) => {
+      const { files, types = [] } = event.clipboardData ?? {};
+      // Office programs put a picture of the copied text beside it.
+      const isText = types.includes("text/plain") && types.includes("text/html");
+      if (files && files.length > 0 && !isText) {
+        event.preventDefault();
+        add(files);
+      }
+    };
+    for (const type of ["dragover", "dragleave", "drop"] as const) {
+      area?.addEventListener(type, drag, { signal });
+    }
+    chooser.current?.form?.addEventListener("paste", paste, { signal });
+    return () => {
+      listening.abort();
+    };
+  }, [attachments]);
+
+  return (
+    <>
+      <input
+        ref={chooser}
+        type="file"
+        multiple
+        hidden
+        onChange={({ currentTarget }) => {
+          add(currentTarget.files);
+          // The same file can be chosen again.
+          currentTarget.value = "";
+        }}
+      />
+      <button
+        class="plain"
+        type="button"
+        aria-label={t.attach}
+        title={t.attach}
+        onClick={() => chooser.current?.click()}
+      >
+        <Icon name="attach" />
+      </button>
+      {isOver && <p class="drop-here">{t.dropHere}</p>}
+    </>
+  );
+}
+
+export function Attached(properties: Properties): VNode | null {
+  const { value, isDue } = properties.attachments;
+  return value.length === 0 ? null : (
+    <div class="attached">
+      <ul aria-label={t.attached}>
+        {value.map((attachment) => (
+          <Item key={attachment.key} {...properties} attachment={attachment} />
+        ))}
+      </ul>
+      <small role="status">
+        {isDue && (
+          <>
+            {t.sentAfterUpload}{" "}
+            <button
+              class="link"
+              type="button"
+              onClick={() => {
+                properties.attachments.keepBack();
+                focusField(properties.field.current);
+              }}
+            >
+              {t.cancel}
+            </button>
+          </>
+        )}
+      </small>
+    </div>
+  );
+}
+
+function Item({ attachments, field, attachment }: Properties & { attachment: Attachment }): VNode {
+  const { content, state, bytes, file, error } = attachment;
+  const name = fileName(content);
+  return (
+    <li>
+      <span class="preview">
+        <Icon name="attach" />
+        {file && kindOf(file) === "picture" && <Thumbnail id={file.id} />}
+      </span>
+      <div>
+        <p class="file-name">{name}</p>
+        {state === "failed" ? (
+          <small class="problem" role="alert">
+            {explainUpload(error)}{" "}
+            <button
+              class="link"
+              type="button"
+              onClick={() => {
+                attachments.retry(attachment);
+                focusField(field.current);
+              }}
+            >
+              {t.retry}
+            </button>
+          </small>
+        ) : file ? (
+          <small>{sizeOf(file.bytes)}</small>
+        ) : (
+          <progress aria-label={t.uploading(name)} max={Math.max(content.size, 1)} value={bytes} />
+        )}
+      </div>
+      <button
+        class="plain"
+        type="button"
+        aria-label={t.detach(name)}
+        title={t.detach(name)}
+        onClick={() => {
+          attachments.remove(attachment);
+          focusField(field.current);
+        }}
+      >
+        <Icon name="close" />
+      </button>
+      {file && kindOf(file) === "audio" && <Player file={file} isBare />}
+    </li>
+  );
+}

@@ -1,0 +1,157 @@
+import type { FileInfo } from "@quorate/client";
+import { chat } from "../chat.js";
+import { Live } from "../live.js";
+import { say } from "../notices.js";
+import { t } from "../texts.js";
+
+/** Nodes take no more in one message. */
+const FILES_MAX = 10;
+/** Browsers have six connections to a node, and the feed and the sends need some. Other files wait for their turn. */
+const UPLOADS_MAX = 2;
+
+export interface Attachment {
+  readonly key: number;
+  readonly content: File;
+  readonly abort: AbortController;
+  state: "waiting" | "uploading" | "stored" | "failed";
+  bytes: number;
+  file?: FileInfo;
+  error?: unknown;
+}
+
+/** By room or thread: those that have files, and those that are shown. */
+const places = new Map<string, Attachments>();
+let uploads = 0;
+let keys = 0;
+
+/** The files of a message that is being written. They go on uploading while the user is in another room. */
+export class Attachments extends Live<readonly Attachment[]> {
+  /** The user has sent the message, and it waits for its files. */
+  isDue = false;
+  /** Sends the message with the text that it has now. */
+  send: (() => void) | undefined;
+
+  /** Set while a voice message is being recorded. */
+  stopRecording: (() => void) | undefined;
+
+  static of(place: string): Attachments {
+    const attachments = places.get(place) ?? new Attachments([]);
+    places.set(place, attachments);
+    return attachments;
+  }
+
+  /** The place is no longer shown. */
+  static leave(place: string): void {
+    const attachments = places.get(place);
+    // In another language the place is drawn anew, and is back at once.
+    queueMicrotask(() => {
+      if (attachments?.value.length === 0 && !attachments.isWatched) {
+        places.delete(place);
+      }
+    });
+  }
+
+  get isFull(): boolean {
+    return this.value.length >= FILES_MAX;
+  }
+
+  add(files: Iterable<File>): void {
+    this.keepBack();
+    for (const content of files) {
+      if (this.isFull) {
+        say(t.tooManyFiles(FILES_MAX));
+        break;
+      }
+      this.value = [...this.value, { key: keys++, content, abort: new AbortController(), state: "waiting", bytes: 0 }];
+    }
+    Attachments.#uploadNext();
+  }
+
+  remove(attachment: Attachment): void {
+    attachment.abort.abort();
+    this.isDue = false;
+    this.value = this.value.filter((one) => one !== attachment);
+  }
+
+  /** The message is a draft again. */
+  keepBack(): void {
+    this.isDue = false;
+    this.value = [...this.value];
+  }
+
+  retry(attachment: Attachment): void {
+    this.#change(attachment, { state: "waiting", bytes: 0 });
+    Attachments.#uploadNext();
+  }
+
+  /** Hands over the files. Undefined if some are not stored: `send` is called when they are, unless one fails. */
+  take(): FileInfo[] | undefined {
+    if (this.stopRecording) {
+      // The message would leave without the recording.
+      this.stopRecording();
+      this.keepBack();
+      return undefined;
+    }
+    const files = this.value.flatMap(({ file }) => file ?? []);
+    const isReady = files.length === this.value.length;
+    const hasFailed = this.value.some(({ state }) => state === "failed");
+    if (hasFailed) {
+      say(t.uploadsFailed);
+    }
+    this.isDue = !isReady && !hasFailed;
+    this.value = isReady ? [] : this.value;
+    return isReady ? files : undefined;
+  }
+
+  static #uploadNext(): void {
+    for (const attachments of places.values()) {
+      for (const attachment of attachments.value) {
+        if (attachment.state === "waiting" && uploads < UPLOADS_MAX) {
+          void attachments.#upload(attachment);
+        }
+      }
+    }
+  }
+
+  async #upload(attachment: Attachment): Promise<void> {
+    uploads += 1;
+    this.#change(attachment, { state: "uploading" });
+    try {
+      const file = await chat.files.upload(attachment.content, {
+        signal: attachment.abort.signal,
+        onProgress: (bytes) => {
+          this.#change(attachment, { bytes });
+        },
+      });
+      this.#change(attachment, { state: "stored", file });
+    } catch (error) {
+      this.#change(attachment, { state: "failed", error });
+    }
+    uploads -= 1;
+    Attachments.#uploadNext();
+    if (this.isDue) {
+      this.send?.();
+    }
+  }
+
+  #change(attachment: Attachment, change: Partial<Attachment>): void {
+    Object.assign(attachment, change);
+    this.value = [...this.value];
+  }
+}
+
+export function hasAttachments(): boolean {
+  return [...places.values()].some(({ value }) => value.length > 0);
+}
+
+// Nothing is uploaded or sent in the name of the next user.
+chat.subscribe(() => {
+  if (!chat.me) {
+    for (const attachments of places.values()) {
+      for (const attachment of attachments.value) {
+        attachments.remove(attachment);
+      }
+    }
+    places.clear();
+  }
+});

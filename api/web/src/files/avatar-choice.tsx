@@ -1,0 +1,78 @@
+import type { VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { PersonFace } from "../avatar.js";
+import { chat } from "../chat.js";
+import { useStore } from "../live.js";
+import { t } from "../texts.js";
+import { explainUpload } from "./describe.js";
+
+const SIDE = 256;
+
+export function AvatarChoice(): VNode {
+  useStore(chat);
+  const chooser = useRef<HTMLInputElement>(null);
+  const [isBusy, setIsBusy] = useState(false);
+  const [problem, setProblem] = useState("");
+  const { id, user = "" } = chat.me ?? {};
+
+  const change = async (picture: File | undefined) => {
+    setProblem("");
+    setIsBusy(true);
+    try {
+      const avatar = picture ? (await chat.files.upload(await squareOf(picture))).id : null;
+      await chat.quorate.patch("/v1/users/{user}", { path: { user }, body: { avatar } });
+    } catch (error) {
+      setProblem(error instanceof DOMException ? t.notAPicture : explainUpload(error));
+    }
+    setIsBusy(false);
+  };
+
+  return (
+    <div class="avatar-choice">
+      <PersonFace user={id} fallback={user} />
+      <input
+        ref={chooser}
+        type="file"
+        accept="image/*"
+        hidden
+        disabled={isBusy}
+        onChange={({ currentTarget }) => {
+          const picture = currentTarget.files?.[0];
+          if (picture) {
+            void change(picture);
+          }
+          currentTarget.value = "";
+        }}
+      />
+      <button type="button" aria-disabled={isBusy} onClick={() => chooser.current?.click()}>
+        {t.chooseAvatar}
+      </button>
+      {isBusy && <progress aria-label={t.sending} />}
+      {!isBusy && id !== undefined && chat.person(id)?.avatar !== undefined && (
+        <button class="link" type="button" onClick={() => void change(undefined)}>
+          {t.removeAvatar}
+        </button>
+      )}
+      <p class="problem" role="alert">
+        {problem}
+      </p>
+    </div>
+  );
+}
+
+/** The middle of the picture, drawn anew. Everybody may read an avatar, and a photo may say where it was taken. */
+async function squareOf(picture: File): Promise<Blob> {
+  const whole = await createImageBitmap(picture);
+  const side = Math.min(whole.width, whole.height);
+  const canvas = new OffscreenCanvas(SIDE, SIDE);
+  const pen = canvas.getContext("2d");
+  if (pen) {
+    // The initials would show through a transparent picture.
+    pen.fillStyle = "white";
+    pen.fillRect(0, 0, SIDE, SIDE);
+    pen.imageSmoothingQuality = "high";
+    pen.drawImage(whole, (whole.width - side) / 2, (whole.height - side) / 2, side, side, 0, 0, SIDE, SIDE);
+  }
+  whole.close();
+  return canvas.convertToBlob({ type: "image/jpeg", quality: 0.9 });
+}

@@ -1,0 +1,85 @@
+import type { PictureSize } from "@quorate/client";
+import type { RefObject } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { chat } from "../chat.js";
+
+/** After so many new links within the time below, the file counts as one that cannot be shown. */
+const RENEWALS_MAX = 3;
+const RENEWALS_MS = 60_000;
+/** Each but the first waits so much longer than the one before: the node may be busy with other pictures. */
+const RENEWAL_PAUSE_MS = 1000;
+
+interface Link {
+  /** Undefined until there is one, and between two of them. */
+  readonly url: string | undefined;
+  readonly hasFailed: boolean;
+  /** The link did not work. It may have expired, or its node may be dead. */
+  readonly renew: () => void;
+  /** Begins anew after `hasFailed`. */
+  readonly retry: () => void;
+}
+
+/** The link to a file, asked for when the element comes into view. Give the component the file's id as its key. */
+export function useLink(id: string, element: RefObject<Element | null>, size: PictureSize = {}): Link {
+  const [url, setUrl] = useState<string | undefined>(undefined);
+  const [hasFailed, setHasFailed] = useState(false);
+  const renewals = useRef<readonly number[]>([]);
+  const pause = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
+
+  const ask = (fresh: boolean) => {
+    chat.files.link(id, { ...size, fresh }).then(setUrl, () => {
+      setHasFailed(true);
+    });
+  };
+  const renew = () => {
+    const now = Date.now();
+    renewals.current = [...renewals.current.filter((at) => at > now - RENEWALS_MS), now];
+    setUrl(undefined);
+    clearTimeout(pause.current);
+    if (renewals.current.length > RENEWALS_MAX) {
+      setHasFailed(true);
+    } else {
+      pause.current = setTimeout(ask, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
+    }
+  };
+  const retry = () => {
+    renewals.current = [];
+    setHasFailed(false);
+    setUrl(undefined);
+    ask(true);
+  };
+
+  useEffect(() => {
+    const watcher = new IntersectionObserver(
+      (entries) => {
+        if (entries.some(({ isIntersecting }) => isIntersecting)) {
+          watcher.disconnect();
+          ask(false);
+        }
+      },
+      { root: element.current?.closest(".scrolls"), rootMargin: "600px" },
+    );
+    if (element.current) {
+      watcher.observe(element.current);
+    }
+    return () => {
+      clearTimeout(pause.current);
+      watcher.disconnect();
+    };
+  }, []);
+
+  useEffect(() => {
+    if (!hasFailed) {
+      return;
+    }
+    let before = chat.status;
+    return chat.subscribe(() => {
+      if (before !== "online" && chat.status === "online") {
+        retry();
+      }
+      before = chat.status;
+    });
+  }, [hasFailed]);
+
+  return { url, hasFailed, renew, retry };
+}

@@ -1,0 +1,159 @@
+// The files of a message. Each has its size before it is loaded, so that nothing jumps.
+
+import type { FileInfo } from "@quorate/client";
+import { type TargetedEvent, type VNode, h } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { chat } from "../chat.js";
+import { Dialog, open } from "../dialog.js";
+import { Icon } from "../icons.js";
+import { attempt } from "../notices.js";
+import { t } from "../texts.js";
+import { fileName, kindOf, sizeOf } from "./describe.js";
+import { useLink } from "./link.js";
+
+/** The longer side of a picture in a conversation. It is loaded with twice as many pixels, for fine screens. */
+const SIDE = 320;
+
+interface Properties {
+  file: FileInfo;
+}
+
+export function MessageFiles({ files }: { files: readonly FileInfo[] }): VNode {
+  const views = { picture: Picture, audio: Player, video: Player, other: Download };
+  return (
+    <div class="files">{files.map((file, index) => h(views[kindOf(file)], { key: `${index}/${file.id}`, file }))}</div>
+  );
+}
+
+function Picture({ file }: Properties): VNode {
+  const box = useRef<HTMLButtonElement>(null);
+  const { width = SIDE, height = SIDE } = file;
+  const { url, hasFailed, renew, retry } = useLink(file.id, box, { width: 2 * SIDE, height: 2 * SIDE });
+  if (hasFailed) {
+    return <NotShown file={file} retry={retry} />;
+  }
+  const scale = Math.min(SIDE / width, SIDE / height, 1);
+  return (
+    <button
+      ref={box}
+      class="picture"
+      type="button"
+      aria-label={fileName(file)}
+      style={{ width: `${width * scale}px`, aspectRatio: `${width} / ${height}`, maxHeight: `${SIDE}px` }}
+      onClick={() => {
+        open(<WholePicture key={file.id} file={file} />);
+      }}
+    >
+      {url !== undefined && <img src={url} alt="" draggable={false} onError={renew} />}
+    </button>
+  );
+}
+
+function WholePicture({ file }: Properties): VNode {
+  const box = useRef<HTMLDivElement>(null);
+  const { url, hasFailed, renew, retry } = useLink(file.id, box);
+  return (
+    <Dialog title={fileName(file)}>
+      <div ref={box} class="whole-picture">
+        {url !== undefined && <img src={url} alt={fileName(file)} onError={renew} />}
+      </div>
+      {hasFailed ? <NotShown file={file} retry={retry} /> : <Download file={file} />}
+    </Dialog>
+  );
+}
+
+/** With a new link, it goes on where it was. */
+export function Player({ file, isBare = false }: Properties & { isBare?: boolean }): VNode {
+  const box = useRef<HTMLDivElement>(null);
+  const { url, hasFailed, renew, retry } = useLink(file.id, box);
+  const left = useRef<{ time: number; isPlaying: boolean } | undefined>(undefined);
+  useLayoutEffect(() => {
+    // The element stays, and has its old link until there is a new one: volume, focus and full screen are kept.
+    const player = box.current?.querySelector<HTMLMediaElement>("audio, video");
+    if (player && url !== undefined) {
+      player.defaultPlaybackRate = player.playbackRate;
+      player.src = url;
+    }
+  }, [url]);
+  if (hasFailed) {
+    return <NotShown file={file} retry={retry} />;
+  }
+  const move = (player: HTMLMediaElement) => {
+    left.current ??= { time: player.currentTime, isPlaying: !player.paused };
+    renew();
+  };
+  // Browsers try a dead node or an expired link for a long time before they report an error.
+  const check = ({ currentTarget: player }: TargetedEvent<HTMLMediaElement>) => {
+    const before = player.getAttribute("src");
+    chat.files.link(file.id).then(
+      (present) => {
+        const isStuck = player.readyState < player.HAVE_FUTURE_DATA && player.getAttribute("src") === before;
+        if (isStuck && before !== null && present !== before) {
+          move(player);
+        }
+      },
+      () => undefined,
+    );
+  };
+  const properties = {
+    controls: true,
+    preload: "metadata" as const,
+    "aria-label": fileName(file),
+    onWaiting: check,
+    onStalled: check,
+    onError: ({ currentTarget }: TargetedEvent<HTMLMediaElement>) => {
+      move(currentTarget);
+    },
+    onLoadedMetadata: ({ currentTarget: player }: TargetedEvent<HTMLMediaElement>) => {
+      if (left.current) {
+        player.currentTime = left.current.time;
+        if (left.current.isPlaying) {
+          player.play().catch(() => undefined);
+        }
+        left.current = undefined;
+      }
+    },
+  };
+  return (
+    <div ref={box} class="player">
+      {kindOf(file) === "audio" ? <audio {...properties} /> : <video {...properties} playsInline />}
+      {!isBare && <Download file={file} />}
+    </div>
+  );
+}
+
+function NotShown({ file, retry }: Properties & { retry: () => void }): VNode {
+  return (
+    <div>
+      <Download file={file} />
+      <small>
+        {t.notShown}{" "}
+        <button class="link" type="button" onClick={retry}>
+          {t.retry}
+        </button>
+      </small>
+    </div>
+  );
+}
+
+/** A button, because a link in the page would have expired by the time it is clicked. */
+function Download({ file }: Properties): VNode {
+  const name = fileName(file);
+  const save = async () => {
+    const href = await chat.files.link(file.id, { fresh: true });
+    // Browsers ignore `download` for another node. Then the file must not take the place of this page.
+    Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noreferrer" }).click();
+  };
+  return (
+    <button
+      class="download"
+      type="button"
+      aria-label={t.download(`${name} ${sizeOf(file.bytes)}`)}
+      title={name}
+      onClick={() => void attempt(save)}
+    >
+      <Icon name="download" />
+      <span class="file-name">{name}</span> <small>{sizeOf(file.bytes)}</small>
+    </button>
+  );
+}

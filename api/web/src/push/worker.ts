@@ -1,0 +1,65 @@
+// The service worker: shows what nodes push, and opens the message at a click. It has no token and caches nothing.
+
+import type { PushMessage } from "@quorate/client";
+import { hrefOf } from "../address.js";
+
+// The compiler cannot have the types of pages and of workers at once. These are the few that are used.
+interface Lasting {
+  waitUntil(work: Promise<unknown>): void;
+}
+interface Page {
+  url: string;
+  focus(): Promise<unknown>;
+  postMessage(message: unknown): void;
+}
+interface Events {
+  install: Lasting;
+  push: Lasting & { data: { json(): PushMessage } | null };
+  notificationclick: Lasting & { notification: Notification };
+}
+declare const self: {
+  registration: ServiceWorkerRegistration;
+  clients: { matchAll(options: object): Promise<Page[]>; openWindow(url: string): Promise<unknown> };
+  skipWaiting(): Promise<void>;
+  addEventListener<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): void;
+};
+
+self.addEventListener("install", (event) => {
+  event.waitUntil(self.skipWaiting());
+});
+
+self.addEventListener("push", (event) => {
+  if (event.data) {
+    event.waitUntil(show(event.data.json()));
+  }
+});
+
+self.addEventListener("notificationclick", (event) => {
+  event.notification.close();
+  event.waitUntil(open(String(event.notification.data)));
+});
+
+function show({ room, title = room, seq, thread, sender, text, reason }: PushMessage): Promise<void> {
+  const options = {
+    // A message without text has files.
+    body: text || "📎",
+    icon: "icon.svg",
+    // The newest message of a room takes the place of the one before.
+    tag: room,
+    renotify: true,
+    data: hrefOf({ page: "room", room, side: thread, at: seq }),
+  };
+  return self.registration.showNotification(reason === "direct" ? sender : `${sender} (${title})`, options);
+}
+
+async function open(hash: string): Promise<void> {
+  const home = new URL("..", self.registration.scope);
+  const pages = await self.clients.matchAll({ type: "window", includeUncontrolled: true });
+  const page = pages.find(({ url }) => new URL(url).pathname === home.pathname);
+  if (page) {
+    page.postMessage(hash);
+    await page.focus();
+  } else {
+    await self.clients.openWindow(home.href + hash);
+  }
+}

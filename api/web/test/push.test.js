@@ -1,0 +1,172 @@
+// No push service is contacted. The browser's subscription is replaced with one at a server of the test, and what the
+// node sends there goes to the real service worker through the DevTools protocol.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { startEndpoint } from "../../sdk/typescript/test/endpoint.js";
+import { until } from "./browser.js";
+import { PHONE, checkLooks, useStage } from "./stage.js";
+
+const stage = useStage({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
+
+const kept = (page) => page.evaluate(() => window.localStorage.getItem("subscribed"));
+
+async function openStreams() {
+  const metrics = await (await fetch(`${stage.cluster.urls[0]}/metrics`)).text();
+  return [...metrics.matchAll(/^quorate_http_streams\b\S* (\d+)/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+/** Without a subscription, the browser fails to subscribe. */
+async function open(t, chat, subscription, options) {
+  const page = await stage.open(t, chat, "", { permissions: ["notifications"], ...options });
+  await page.context().addInitScript((json) => {
+    const one = { toJSON: () => json, unsubscribe: async () => window.localStorage.removeItem("subscribed") };
+    Object.assign(window.PushManager?.prototype ?? {}, {
+      getSubscription: async () => (window.localStorage.getItem("subscribed") ? one : null),
+      async subscribe({ applicationServerKey }) {
+        if (!json) {
+          throw new window.DOMException("push service error", "AbortError");
+        }
+        window.localStorage.setItem("subscribed", applicationServerKey);
+        return one;
+      },
+    });
+  }, subscription);
+  await page.reload();
+  await openSettings(page);
+  return page;
+}
+
+async function openSettings(page) {
+  await page.getByRole("button", { name: /Settings|设置/ }).press("Enter");
+  await page.getByRole("button", { name: /Notifications|通知/ }).press("Enter");
+}
+
+async function subscribe(page, chat) {
+  await page.getByLabel("When it is closed").press("Space");
+  await page.getByRole("checkbox", { name: "While this page is open", checked: true }).waitFor();
+  assert.equal((await chat.notifications.devices()).length, 1);
+}
+
+test(
+  "a push is shown while the page is closed, leads to its message, and ends at sign-out",
+  { timeout: 120_000 },
+  async (t) => {
+    const [ann, bob] = [await stage.person(t, "ann"), await stage.person(t, "bob")];
+    const room = await bob.create({ room: "tea#1", kind: "public", title: "Tea" });
+    await ann.join(room.name);
+    ann.close();
+    const endpoint = await startEndpoint(t);
+    // From the node itself, which has to serve and permit the worker.
+    const origin = stage.cluster.urls[0];
+    const page = await open(t, ann, endpoint.subscription, { origin });
+    const tools = await page.context().newCDPSession(page);
+    let registrationId;
+    tools.on("ServiceWorker.workerRegistrationUpdated", ({ registrations }) => {
+      registrationId ??= registrations[0]?.registrationId;
+    });
+    await tools.send("ServiceWorker.enable");
+    await subscribe(page, ann);
+    assert.equal(await kept(page), await ann.notifications.publicKey());
+    await checkLooks(page, "notifications");
+
+    await page.goto(`${origin}/livez`);
+    await until(async () => (await openStreams()) === 1, "only bob's feed is open");
+    await room.send({ text: "@ann <b>tea</b>?", mentions: ["ann"] });
+    const data = JSON.stringify(await endpoint.next());
+    const [worker] = page.context().serviceWorkers();
+    // Chromium forgets a notification that is asked for while it is being shown.
+    await worker.evaluate(() => {
+      const { registration } = globalThis;
+      const show = registration.showNotification.bind(registration);
+      globalThis.shown = new Promise((done) => {
+        registration.showNotification = (...all) =>
+          show(...all)
+            .then(() => registration.getNotifications())
+            .then(done);
+      });
+    });
+    await tools.send("ServiceWorker.deliverPushMessage", { origin, registrationId, data });
+    const shown = await worker.evaluate(async () => (await globalThis.shown).map(({ title, body }) => [title, body]));
+    assert.deepEqual(shown, [["bob (Tea)", "@ann <b>tea</b>?"]]);
+
+    await page.goto(origin);
+    await openSettings(page);
+    assert.ok(await page.getByLabel("When it is closed").isChecked());
+    await page.keyboard.press("Escape");
+    await worker.evaluate(async () => {
+      const [notification] = await globalThis.shown;
+      const click = new globalThis.NotificationEvent("notificationclick", { notification });
+      // Only a person's click may give a window the focus.
+      globalThis.dispatchEvent(Object.assign(click, { waitUntil: (work) => work.catch(() => undefined) }));
+    });
+    await page.locator(".is-sought").getByText("<b>tea</b>?").waitFor();
+
+    await page.getByRole("button", { name: "Settings" }).click();
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await until(async () => (await kept(page)) === null, "the browser has unsubscribed");
+    await until(async () => (await ann.notifications.devices()).length === 0, "the node has forgotten the device");
+  },
+);
+
+test("a frozen page closes its feed, so that nodes notify, and catches up afterwards", async (t) => {
+  const gus = await stage.person(t, "gus");
+  await gus.join("ice", { create: true });
+  gus.close();
+  const page = await stage.open(t, gus, "#/room/ice");
+  await until(async () => (await openStreams()) === 1, "the feed is open");
+  await page.dispatchEvent("html", "freeze");
+  await until(async () => (await openStreams()) === 0, "the feed is closed");
+  await gus.quorate.post("/v1/rooms/{room}/messages", { path: { room: "ice" }, body: { text: "Thaw" } });
+  await page.dispatchEvent("html", "resume");
+  await page.getByRole("main").getByText("Thaw").waitFor();
+});
+
+test("a session that is ended elsewhere ends the subscription", async (t) => {
+  const cleo = await stage.person(t, "cleo");
+  const page = await open(t, cleo, (await startEndpoint(t)).subscription);
+  await subscribe(page, cleo);
+  const { sessions } = await cleo.quorate.get("/v1/sessions");
+  await cleo.quorate.delete("/v1/sessions/{session}", { path: sessions.find(({ current }) => !current) });
+  await until(async () => (await kept(page)) === null, "the browser has unsubscribed");
+});
+
+test("on a phone: rules are saved and count for the open page, and a failure to subscribe is told", async (t) => {
+  const [dora, eve] = [await stage.person(t, "dora"), await stage.person(t, "eve")];
+  await dora.join("garden", { create: true });
+  const page = await open(t, dora, undefined, { ...PHONE, timezoneId: "Asia/Shanghai" });
+  const save = async () => {
+    await page.getByRole("button", { name: "保存" }).tap();
+    await page.getByText("已保存").waitFor();
+    return dora.notifications.rules();
+  };
+  await page.getByLabel("页面关闭后").tap();
+  await page.getByText("无法订阅").waitFor();
+  assert.equal(await page.getByLabel("页面关闭后").isChecked(), false);
+
+  await page.getByLabel("所有消息").tap();
+  await page.getByLabel("免打扰时段").tap();
+  await page.getByLabel("开始").fill("23:30");
+  assert.deepEqual(await save(), {
+    level: "all",
+    quiet_hours: { from: "23:30", to: "07:00", time_zone: "Asia/Shanghai" },
+  });
+  await checkLooks(page, "phone-notifications");
+  await page.keyboard.press("Escape");
+  await openSettings(page);
+  assert.equal(await page.getByLabel("开始").inputValue(), "23:30");
+  await page.getByLabel("免打扰时段").tap();
+  await page.getByLabel("页面打开时").tap();
+  assert.deepEqual(await save(), { level: "all" });
+
+  await page.evaluate(() => {
+    document.hasFocus = () => false;
+    window.Notification = class extends window.Notification {
+      constructor(title, options) {
+        window.shown = super(title, options).body;
+      }
+    };
+  });
+  await (await eve.join("garden")).send("Roses");
+  await until(() => page.evaluate(() => window.shown === "Roses"), "the page notifies");
+});

@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "./browser.js";
+import { PHONE, checkLooks, useStage } from "./stage.js";
+
+const stage = useStage();
+
+const shows = (page, count) =>
+  page.getByText(count === 0 ? "Nothing found" : new RegExp(`^${count} message`)).waitFor();
+const indexed = (chat, words) => until(async () => (await chat.search(words)).results.length > 0, "it is indexed");
+
+const isInView = (item) => {
+  const { x, y, width, height } = item.getBoundingClientRect();
+  return item.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+};
+
+/** The message has the focus, and is in view. */
+async function isAt(page, text) {
+  const sought = page.locator(".is-sought:focus").filter({ hasText: text });
+  await until(() => sought.evaluate(isInView), "it is in view");
+}
+
+test("by keyboard: search, jump to an old message and into a thread, and come back", async (t) => {
+  const ann = await stage.person(t, "ann");
+  const room = await ann.create({ room: "tea?", kind: "public", title: "Tea House" });
+  const fill = (where, count) => Promise.all(Array.from({ length: count }, (_, index) => where.send(`cup ${index}`)));
+  await fill(room, 40);
+  await room.send("<b>Longjing</b> is in");
+  await fill(room, 80);
+  await fill(room.thread(120), 105);
+  await room.thread(120).send("Sencha too");
+  await indexed(ann, "sencha");
+
+  const page = await stage.open(t, ann, "#/room/tea%3F");
+  await page.getByRole("main").getByText("cup 79").waitFor();
+  await page.keyboard.press("Control+Shift+F");
+  const field = page.locator("#search:focus");
+  await field.pressSequentially("longjing");
+  await shows(page, 1);
+  assert.equal(await page.locator(".excerpt").textContent(), "<b>Longjing</b> is in");
+  assert.equal(await page.locator(".excerpt mark").textContent(), "Longjing");
+  await page.keyboard.press("ArrowDown");
+  await page.keyboard.press("Enter");
+  await isAt(page, "Longjing");
+  await checkLooks(page, "sought");
+  await isAt(page, "Longjing");
+
+  await page.goBack();
+  await shows(page, 1);
+  // The room opens at its end again.
+  await page
+    .getByRole("navigation")
+    .getByRole("link", { name: /Tea House/ })
+    .press("Enter");
+  await until(() => page.getByRole("main").getByText("cup 79").evaluate(isInView), "the newest is in view");
+  await page.goBack();
+  await field.fill("sencha");
+  await page
+    .getByRole("main")
+    .getByRole("link", { name: /Sencha/ })
+    .press("Enter");
+  await isAt(page, "Sencha");
+
+  await page.goBack();
+  await field.fill("cup");
+  await shows(page, 25);
+  await page.getByRole("button", { name: "Show more" }).press("Enter");
+  await shows(page, 50);
+});
+
+test("filters narrow a search, and an incomplete one says so", async (t) => {
+  const [bob, cleo] = [await stage.person(t, "bob"), await stage.person(t, "cleo")];
+  await (await bob.join("garden", { create: true })).send("Who waters the roses?");
+  const { sent_at } = await (await cleo.join("garden")).send("The roses had rain.");
+  await (await bob.join("shop", { create: true })).send("Order twelve roses");
+  await indexed(bob, "twelve");
+  const page = await stage.open(t, bob, "#/room/garden", { timezoneId: "UTC" });
+  await page.getByRole("link", { name: "Search in this room" }).click();
+  const main = page.getByRole("main");
+  await main.getByRole("searchbox").fill("roses");
+  await shows(page, 2);
+  await main.getByRole("combobox", { name: "Room" }).selectOption("All rooms");
+  await shows(page, 3);
+  await main.getByLabel("Sender").fill("cle");
+  await shows(page, 0);
+  await main.getByLabel("Sender").fill("@cleo");
+  await shows(page, 1);
+  for (const [label, day] of [
+    ["First day", "2200-01-01"],
+    ["Last day", "2001-01-01"],
+  ]) {
+    await main.getByLabel(label).fill(day);
+    await shows(page, 0);
+    await main.getByLabel(label).fill(sent_at.slice(0, 10));
+    await shows(page, 1);
+  }
+
+  // So few messages are indexed too fast to be caught at it.
+  const unfinished = async (route) =>
+    route.fulfill({ json: { ...(await (await route.fetch()).json()), complete: false } });
+  await page.route(/\/v1\/search/, unfinished, { times: 1 });
+  await main.getByLabel("Order").selectOption("Newest first");
+  await page.getByText("some messages may be missing").waitFor();
+  await checkLooks(page, "search");
+  await main.getByRole("button", { name: "Try again" }).click();
+  await shows(page, 1);
+  assert.equal(await main.getByRole("alert").count(), 0);
+});
+
+test("on a phone, in Chinese", async (t) => {
+  const gao = await stage.person(t, "高山");
+  await (await gao.join("茶馆", { create: true })).send("今年的龙井到了。");
+  await indexed(gao, "龙井");
+  const page = await stage.open(t, gao, "", PHONE);
+  await page.getByRole("link", { name: "搜索消息" }).tap();
+  await page.getByRole("searchbox", { name: "搜索消息" }).fill("龙井");
+  await page.getByText("筛选").tap();
+  assert.equal(await page.locator(".excerpt mark").textContent(), "龙井");
+  await checkLooks(page, "phone-search");
+  await page.locator(".excerpt").tap();
+  await isAt(page, "龙井");
+});
