@@ -296,7 +296,7 @@ async fn an_interrupted_backup_goes_on_and_is_whole() {
     quorate(&cluster, &["backup", "verify", text(&place)], 0).await;
 }
 
-/// Has no rooms, and never answers who makes one.
+/// Has no rooms, and never answers who makes one or asks for users.
 fn silent_node() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -312,6 +312,7 @@ fn silent_node() -> String {
             let head = BufReader::new(&socket).lines().map_while(Result::ok);
             let head: Vec<String> = head.take_while(|line| !line.is_empty()).collect();
             match head.first() {
+                Some(first) if first.starts_with("GET /v1/users") => silent.push(socket),
                 Some(first) if first.starts_with("GET ") => (&socket).write_all(answer.as_bytes()).unwrap(),
                 _ => silent.push(socket),
             }
