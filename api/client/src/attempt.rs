@@ -2,6 +2,7 @@
 //! is settled or the deadline has passed.
 
 mod ending;
+mod limits;
 mod request;
 
 use std::time::{Duration, Instant};
@@ -16,6 +17,7 @@ use crate::route::{Choice, Hints, backoff};
 use crate::tls;
 use crate::wire::{Cluster, Problem};
 use ending::{LastWords, give_up, settle};
+pub(crate) use limits::Limits;
 pub(crate) use request::Request;
 
 /// An answer's body, in bytes: a page of 500 messages of 64 KiB, with room for JSON's escapes.
@@ -111,24 +113,24 @@ const ATTEMPT_LEAST: Duration = Duration::from_millis(20);
 impl Client {
     /// Performs the request and reads the whole answer.
     pub(crate) async fn execute(&self, request: &Request) -> Result<Bytes, Error> {
-        Ok(self.perform(request, Take::Whole).await?.body)
+        Ok(self.perform_within_limits(request, Take::Whole).await?.body)
     }
 
     /// The same, with the URL of the node that has answered.
     pub(crate) async fn execute_with_node(&self, request: &Request) -> Result<(String, Bytes), Error> {
-        let opened = self.perform(request, Take::Whole).await?;
+        let opened = self.perform_within_limits(request, Take::Whole).await?;
         Ok((opened.response.url().origin().ascii_serialization(), opened.body))
     }
 
     /// Performs the request until a node begins to answer it well.
     pub(crate) async fn open(&self, request: &Request) -> Result<Opened, Error> {
-        self.perform(request, Take::Headers).await
+        self.perform_within_limits(request, Take::Headers).await
     }
 
     async fn perform(&self, request: &Request, take: Take) -> Result<Opened, Error> {
-        let within = self.options.deadline + request.wait;
         let begun = Instant::now();
-        let mut deadline = begun + within;
+        let mut deadline = self.limits.end(begun + self.options.deadline + request.wait);
+        let within = deadline.saturating_duration_since(begun);
         let mut full_since = None;
         let mut uncertain = false;
         let mut throttles = 0;
@@ -160,7 +162,7 @@ impl Client {
                 Verdict::Again(again) => again,
             };
             if let Some(upload) = &request.upload {
-                deadline += upload.free_time(now);
+                deadline = self.limits.end(deadline + upload.free_time(now));
                 again.uncertain &= upload.was_whole();
             }
             again.detail = format!("{}: {}", choice.url, again.detail);
@@ -203,8 +205,10 @@ impl Client {
         uncertain: bool,
     ) -> Verdict {
         let (node, url) = (choice.index, &choice.url);
-        // The node adds the wait by itself.
-        let works = budget.saturating_sub(request.wait);
+        // The node adds the wait by itself. Where the time does not even cover the wait, the work still needs its part.
+        let works = budget
+            .checked_sub(request.wait)
+            .unwrap_or(budget.min(self.options.attempt).min(REQUEST_TIMEOUT_MAX));
         // With little time left the node gets half of it.
         let asked = works.saturating_sub(GRACE).max(works / 2).max(Duration::from_millis(1));
         let mut builder = self
@@ -216,6 +220,9 @@ impl Client {
             .header(REQUEST_TIMEOUT_MS, asked.as_millis().max(1) as u64);
         if let Some(key) = request.key() {
             builder = builder.header(IDEMPOTENCY_KEY, key);
+        }
+        if let Some(lock) = self.limits.if_lock.as_ref().filter(|_| request.is_write()) {
+            builder = builder.header(limits::IF_LOCK, lock);
         }
         if let Some((media_type, body)) = &request.body {
             builder = builder.header(CONTENT_TYPE, *media_type).body(body.clone());

@@ -2,11 +2,16 @@
 //! which the server writes and reads by the same types.
 
 mod backup;
+mod changes;
 mod cluster;
+mod consumers;
 mod edits;
+mod elections;
 mod files;
+mod hooks;
 mod identities;
 mod inbox;
+mod incoming;
 mod locks;
 mod members;
 mod messages;
@@ -19,12 +24,17 @@ mod posts;
 mod presence;
 mod reactions;
 mod receipts;
+mod records;
 mod rooms;
 mod search;
+mod services;
 mod sessions;
 mod threads;
+mod txn;
 mod user_data;
 mod users;
+
+use std::time::Duration;
 
 use bytes::Bytes;
 use reqwest::Method;
@@ -32,11 +42,16 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 pub use self::backup::*;
+pub use self::changes::*;
 pub use self::cluster::*;
+pub use self::consumers::*;
 pub use self::edits::*;
+pub use self::elections::*;
 pub use self::files::*;
+pub use self::hooks::*;
 pub use self::identities::*;
 pub use self::inbox::*;
+pub use self::incoming::*;
 pub use self::locks::*;
 pub use self::members::*;
 pub use self::messages::*;
@@ -49,10 +64,13 @@ pub use self::posts::*;
 pub use self::presence::*;
 pub use self::reactions::*;
 pub use self::receipts::*;
+pub use self::records::*;
 pub use self::rooms::*;
 pub use self::search::*;
+pub use self::services::*;
 pub use self::sessions::*;
 pub use self::threads::*;
+pub use self::txn::*;
 pub use self::user_data::*;
 pub use self::users::*;
 use crate::attempt::{Request, decode};
@@ -100,6 +118,15 @@ impl Client {
             .map(drop)
     }
 
+    /// A write that is safe to repeat goes without a key, unless the caller chose one: the cluster would remember a key for
+    /// a day, and heartbeats come every few seconds.
+    pub(crate) fn repeatable(&self, method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Request {
+        match &self.key {
+            Some(key) => Request::write(method, path, body, key.clone()),
+            None => Request::change(method, path, body),
+        }
+    }
+
     /// A new key for each logical write, unless the caller chose one.
     pub(crate) fn next_key(&self) -> String {
         self.key.clone().unwrap_or_else(|| uuid::Uuid::new_v4().to_string())
@@ -123,4 +150,9 @@ pub(crate) fn list(path: String, limit: u32, cursor: Option<&str>) -> String {
             ("cursor", cursor.map(str::to_owned)),
         ],
     )
+}
+
+/// Whole milliseconds; none for less than one.
+pub(crate) fn millis(time: Duration) -> Option<u64> {
+    Some(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)).filter(|millis| *millis > 0)
 }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use reqwest::Url;
 use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 
+use crate::attempt::Limits;
 use crate::error::Error;
 use crate::path;
 use crate::route::Route;
@@ -66,6 +67,7 @@ pub struct Client {
     pub(crate) identity: HeaderMap,
     /// The key of the next write, where the caller chose it.
     pub(crate) key: Option<String>,
+    pub(crate) limits: Limits,
 }
 
 #[derive(Debug)]
@@ -151,6 +153,7 @@ impl Client {
             options: Arc::new(options),
             identity,
             key: None,
+            limits: Limits::default(),
         })
     }
 
@@ -200,10 +203,12 @@ impl Client {
         })
     }
 
-    /// The same client for what is to be done beside the one write that the caller's key is for.
-    pub(crate) fn without_key(&self) -> Self {
+    /// The same client for what is to be done beside the caller's own call, such as renewals: the caller's key and
+    /// limits are not meant for that.
+    pub(crate) fn beside(&self) -> Self {
         Self {
             key: None,
+            limits: Limits::default(),
             ..self.clone()
         }
     }
@@ -219,6 +224,16 @@ impl Client {
             options: Arc::new(options),
             ..self.clone()
         }
+    }
+
+    /// A client for each of the [`Client::endpoints`], which asks that node first, with other options. They trust the
+    /// same certificates as this one.
+    ///
+    /// # Errors
+    /// Those of [`Client::new`].
+    pub fn for_each_node(&self, options: &Options) -> Result<Vec<Self>, Error> {
+        let build = |url| Self::build(&[url], options.clone(), self.shared.trust.clone());
+        self.endpoints().into_iter().map(build).collect()
     }
 
     pub fn options(&self) -> &Options {

@@ -9,7 +9,7 @@ use crate::calls::{json, list};
 use crate::client::Client;
 use crate::error::Error;
 use crate::path::{path, with_query};
-use crate::wire::{AcquireLock, HeldLock, Lock, LockList, RenewLock};
+use crate::wire::{AcquireLock, HeldLock, Lock, LockList, LockStatus, LockStatusList, RenewLock};
 
 /// A wait with less than this left is over.
 const WAIT_MIN: Duration = Duration::from_millis(100);
@@ -50,7 +50,7 @@ impl Client {
                 Ok(held) if held.expires_in_ms == 0 => {
                     let asked = Instant::now();
                     // The caller's own key is that of the acquisition.
-                    match self.without_key().renew_lock(lock, held.token, None).await {
+                    match self.beside().renew_lock(lock, held.token, None).await {
                         Ok(held) => return Ok(counted_from(begun, held, asked)),
                         // Under his key the answer would be the same again.
                         Err(error) if self.key.is_some() => return Err(error),
@@ -108,7 +108,7 @@ impl Client {
 
     /// Gives back what the caller will not hear of, as far as that is possible now; else its ttl does.
     async fn give_back(&self, lock: &str, token: u64) {
-        let quickly = self.without_key().with_times(
+        let quickly = self.beside().with_times(
             self.options.deadline.min(GIVE_BACK_WITHIN),
             self.options.attempt.min(GIVE_BACK_WITHIN),
         );
@@ -126,6 +126,35 @@ impl Client {
     pub async fn locks(&self, limit: u32, cursor: Option<&str>) -> Result<LockList, Error> {
         self.read(list(path(&["locks"])?, limit, cursor)).await
     }
+
+    /// As [`Client::lock`], with the number of holders, the waiters' modes, and who broke the lock last.
+    pub async fn lock_status(&self, lock: &str) -> Result<LockStatus, Error> {
+        self.read(path(&["locks", lock])?).await.map(counted)
+    }
+
+    /// As [`Client::locks`], with the same additions.
+    pub async fn lock_statuses(&self, limit: u32, cursor: Option<&str>) -> Result<LockStatusList, Error> {
+        let page: LockStatusList = self.read(list(path(&["locks"])?, limit, cursor)).await?;
+        Ok(LockStatusList {
+            locks: page.locks.into_iter().map(counted).collect(),
+            ..page
+        })
+    }
+
+    /// Ends all holders of the lock, and the queue goes on. For admins and services. The holders learn the `reason` (1
+    /// to 256 bytes) at their next renewal, and may work until then.
+    pub async fn break_lock(&self, lock: &str, reason: &str) -> Result<(), Error> {
+        let query = [("force", Some("true".to_owned())), ("reason", Some(reason.to_owned()))];
+        // Under a key: a repetition without one would end the next holder too.
+        self.write_silently(Method::DELETE, with_query(path(&["locks", lock])?, &query))
+            .await
+    }
+}
+
+/// Older nodes do not send `holder_count`.
+fn counted(mut lock: LockStatus) -> LockStatus {
+    lock.holder_count = lock.holder_count.max(lock.holders.len() as u64);
+    lock
 }
 
 /// The same end, counted from an earlier moment.
@@ -139,7 +168,8 @@ fn counted_from(begun: Instant, held: HeldLock, asked: Instant) -> HeldLock {
     }
 }
 
-/// A lock that is held, and until when that is certain. It renews nothing by itself: whoever works under the lock
+/// A lock that is held, and until when that is certain. It renews nothing by itself, unlike
+/// [`RenewingLock`](crate::RenewingLock): whoever works under the lock
 /// calls [`LockGuard::renew`] every third of the ttl or so, and stops his work before [`LockGuard::certain_until`].
 ///
 /// No clock is compared with another machine's: the store counts a ttl from when it has the request, this guard from
@@ -159,7 +189,7 @@ impl LockGuard {
         let held = client.acquire_lock(lock, wanted).await?;
         let mut guard = Self {
             // The caller's own key is that of the acquisition.
-            client: client.without_key(),
+            client: client.beside(),
             certain_until: asked + Duration::from_millis(held.expires_in_ms),
             held,
         };

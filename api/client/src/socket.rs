@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
+use crate::attempt::Limits;
 use crate::client::Client;
 use crate::error::Error;
 use crate::wire::socket::{PostType, SendConditions, SocketPost};
@@ -36,6 +37,7 @@ pub struct Socket {
     next_id: Arc<AtomicU64>,
     deadline: Duration,
     timeout: Duration,
+    limits: Limits,
 }
 
 impl Client {
@@ -54,6 +56,7 @@ impl Client {
             next_id: Arc::default(),
             deadline: self.options.deadline,
             timeout: self.options.attempt.min(TIMEOUT_MAX),
+            limits: self.limits.clone(),
         }
     }
 }
@@ -86,6 +89,7 @@ impl Socket {
             post: &post,
             conditions: SendConditions {
                 timeout_ms: Some(this.timeout.as_millis().max(1) as u64),
+                if_lock: this.limits.if_lock.as_deref(),
                 ..SendConditions::default()
             },
         };
@@ -94,7 +98,7 @@ impl Socket {
     }
 
     async fn order(self, id: u64, client_id: String, frame: String) -> Result<Sent, Error> {
-        let deadline = Instant::now() + self.deadline;
+        let deadline = self.limits.end(Instant::now() + self.deadline);
         let waited = tokio::time::timeout_at(deadline.into(), self.places.acquire_owned()).await;
         let place = match waited {
             Ok(place) => place.expect("nobody closes the semaphore"),

@@ -94,7 +94,7 @@ impl Client {
         self.follow(path(&["stream"])?, from)
     }
 
-    fn follow(&self, path: String, from: StreamFrom) -> Result<RoomStream, Error> {
+    pub(crate) fn follow(&self, path: String, from: StreamFrom) -> Result<RoomStream, Error> {
         let position = match &from {
             StreamFrom::Position(position) => {
                 HeaderValue::from_str(position).map_err(|_| Error::Invalid(format!("position {position:?}")))?;

@@ -11,7 +11,7 @@ use crate::wire::{present, schema, word};
 pub enum LockMode {
     #[default]
     Exclusive,
-    /// Not built yet: refused.
+    /// Together with others who share it; from cluster version 4 on.
     Shared,
 }
 
@@ -97,5 +97,58 @@ pub struct LockWaiter {
 pub struct LockList {
     pub locks: Vec<Lock>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+// The next types are what nodes answer. `Lock`, `LockWaiter` and `LockList` read a part of the same JSON: programs write
+// them out whole, so they cannot gain fields.
+
+/// A lock as everybody sees it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Lock")]
+pub struct LockStatus {
+    pub lock: String,
+    /// How it is held; `exclusive` if it is free.
+    pub mode: LockMode,
+    /// The exclusive holder, or the first hundred of those who share it.
+    pub holders: Vec<LockHolder>,
+    /// How many hold it, shown or not.
+    #[serde(default)]
+    pub holder_count: u64,
+    /// First come, first served; the first hundred of them.
+    pub queue: Vec<QueuedWaiter>,
+    /// How many wait, shown or not.
+    pub waiters: u64,
+    pub last_token: u64,
+    pub rev: u64,
+    /// The last time that it was broken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub broken: Option<LockBroken>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "LockWaiter")]
+pub struct QueuedWaiter {
+    pub owner: String,
+    pub waiting_ms: u64,
+    #[serde(default)]
+    pub mode: LockMode,
+}
+
+/// Somebody ended all holders of a lock.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct LockBroken {
+    #[schemars(with = "schema::Name")]
+    pub by: String,
+    pub reason: String,
+    #[schemars(with = "schema::Time")]
+    pub at: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "LockList")]
+pub struct LockStatusList {
+    pub locks: Vec<LockStatus>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }

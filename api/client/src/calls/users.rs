@@ -17,7 +17,7 @@ use crate::wire::{Attributes, present, schema, word};
 pub enum UserRole {
     #[default]
     User,
-    /// A program, such as a bot. It may do what any user may.
+    /// A program, such as a bot. It may do what any user may, and use the bus.
     Service,
     /// Whatever root may do.
     Admin,

@@ -3,7 +3,7 @@
 
 use schemars::JsonSchema;
 
-use super::{Edited, Message, Presence, Redacted, Role, Room, Summary, User, schema};
+use super::{Edited, Election, LockStatus, Message, Presence, Redacted, Role, Room, Summary, User, schema};
 
 /// The events of `GET /v1/rooms/{room}/stream`. A property has the name of an event, and the schema of its `data`.
 #[derive(Debug, JsonSchema)]
@@ -44,6 +44,18 @@ pub struct FeedEvents {
     pub bookmark: FeedPlace,
     pub slow_consumer: FeedPlace,
     pub expired: FeedExpired,
+}
+
+/// The events of `GET /v1/locks/{lock}/stream`. A property has the name of an event, and the schema of its `data`.
+#[derive(Debug, JsonSchema)]
+pub struct LockEvents {
+    pub lock: LockStatus,
+}
+
+/// The events of `GET /v1/elections/{election}/stream`. A property has the name of an event, and the schema of its `data`.
+#[derive(Debug, JsonSchema)]
+pub struct ElectionEvents {
+    pub election: Election,
 }
 
 #[derive(Debug, JsonSchema)]

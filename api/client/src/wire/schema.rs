@@ -136,8 +136,8 @@ words! {
     LockWait { "type": "integer", "minimum": 0, "maximum": 3_600_000, "default": 0, "examples": [30_000] }
     /// A fencing token: it grows with every grant, for ever.
     Token { "type": "integer", "minimum": 0, "maximum": NUMBER_MAX, "examples": [17_592_186_044_458_u64] }
-    /// What can be asked for: `shared` is refused until it is built.
-    LockModeAsked { "type": "string", "enum": ["exclusive"], "default": "exclusive" }
+    /// How a lock is taken: alone, or together with others who share it.
+    LockModeAsked { "type": "string", "enum": ["exclusive", "shared"], "default": "exclusive" }
     /// The state that somebody has seen.
     Position { "type": "string", "pattern": "^[0-9]+\\.[0-9]+\\.[0-9]+(\\.[0-9]+)?$", "examples": ["1.1.907"] }
     /// A node's id.
@@ -152,6 +152,51 @@ words! {
         "type": "string", "pattern": "^[^/]+:[0-9]{1,5}$", "format": "quorate-peer-addr",
         "examples": ["127.0.0.1:7204"]
     }
+}
+
+// The words of the bus.
+words! {
+    /// Where to begin: `now`, `start` (the oldest change that is kept), or the position of an earlier answer.
+    StartPosition {
+        "type": "string", "pattern": "^(now|start|[0-9]+\\.[0-9]+\\.[0-9]+(\\.[0-9]+)?)$", "examples": ["start"]
+    }
+    /// Events of changes.
+    ChangeEvents {
+        "type": "array", "minItems": 1, "items": {"type": "string", "enum": super::CHANGE_EVENTS},
+        "examples": [["message", "record"]]
+    }
+    /// Milliseconds after which a delivery that was not acknowledged is delivered again.
+    Visibility { "type": "integer", "minimum": 100, "maximum": 3_600_000, "default": 30_000, "examples": [30_000] }
+    /// After so many failures a change becomes a dead letter.
+    AttemptsMax { "type": "integer", "minimum": 1, "maximum": 1000, "default": 10, "examples": [10] }
+    /// The most deliveries of one answer.
+    DeliveriesMax { "type": "integer", "minimum": 1, "maximum": 1000, "default": 100, "examples": [100] }
+    /// Milliseconds to wait if there is nothing yet.
+    PollWait { "type": "integer", "minimum": 0, "maximum": 60_000, "default": 0, "examples": [0] }
+    /// The `id` of a delivery.
+    DeliveryId { "type": "string", "pattern": "^[0-9]+-[0-9]+$", "examples": ["12-1"] }
+    /// Milliseconds before the room's changes are delivered again.
+    NackDelay { "type": "integer", "minimum": 0, "maximum": 3_600_000, "default": 0, "examples": [1000] }
+    /// Why, for people: 1 to 1024 bytes without control characters.
+    BusReason {
+        "type": "string", "minLength": 1, "maxLength": 1024, "pattern": LABEL_PATTERN,
+        "examples": ["the mail server is down"]
+    }
+    /// An `http://` or `https://` address that is public, or that the nodes allow.
+    HookUrl {
+        "type": "string", "maxLength": 2048, "pattern": "^https?://[!-~]+$",
+        "examples": ["https://crm.example.com/chat"]
+    }
+    /// Milliseconds after which a candidate or an instance is removed, unless it repeats the request.
+    HeartbeatTtl { "type": "integer", "minimum": 100, "maximum": 3_600_000, "examples": [10_000] }
+    /// `host:port`
+    InstanceAddress { "type": "string", "pattern": "^[^/]+:[0-9]{1,5}$", "examples": ["10.0.0.5:8080"] }
+    /// Any text of 1 to 256 bytes.
+    RecordKey { "type": "string", "minLength": 1, "maxLength": 256, "examples": ["longjing"] }
+    /// Milliseconds after which a record is deleted: up to a year.
+    RecordTtl { "type": "integer", "minimum": 100, "maximum": 31_622_400_000_u64, "examples": [60_000] }
+    /// A path of this API, percent-encoded as in a request of its own.
+    TxnPath { "type": "string", "pattern": "^/v1/", "examples": ["/v1/records/stock/longjing"] }
 }
 
 /// Any JSON, but its numbers stay below 2^53.

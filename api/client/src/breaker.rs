@@ -1,0 +1,153 @@
+//! A circuit breaker: after several failures in a row, calls fail at once for a while, so that callers do not pile up
+//! in front of something that is down.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+/// Guards the calls of a client ([`Client::with_breaker`](crate::Client::with_breaker)), or any others, such as those
+/// to an instance of a service. Clones share their state.
+///
+/// While it is open, it admits one call after each pause. The first success closes it.
+#[derive(Debug, Clone)]
+pub struct Breaker {
+    failures_max: u32,
+    pause: Duration,
+    /// Held for a few comparisons, never across an await.
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// In a row.
+    failures: u32,
+    /// When the present pause began; none while the breaker is closed.
+    paused_at: Option<Instant>,
+}
+
+/// The call was not made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("the circuit breaker is open for another {} ms", retry_in.as_millis())]
+pub struct BreakerOpen {
+    pub retry_in: Duration,
+}
+
+impl Breaker {
+    /// Opens after `failures_max` failures in a row (at least one).
+    pub fn new(failures_max: u32, pause: Duration) -> Self {
+        Self {
+            failures_max: failures_max.max(1),
+            pause,
+            state: Arc::default(),
+        }
+    }
+
+    /// Asks whether a call may be made. Tell its end with [`Breaker::succeeded`] or [`Breaker::failed`].
+    pub fn admit(&self) -> Result<(), BreakerOpen> {
+        self.admit_at(Instant::now())
+    }
+
+    pub fn succeeded(&self) {
+        *self.state() = State::default();
+    }
+
+    pub fn failed(&self) {
+        self.failed_at(Instant::now());
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.state().paused_at.is_some()
+    }
+
+    fn admit_at(&self, now: Instant) -> Result<(), BreakerOpen> {
+        let mut state = self.state();
+        let Some(paused_at) = state.paused_at else {
+            return Ok(());
+        };
+        let retry_in = self.pause.saturating_sub(now.saturating_duration_since(paused_at));
+        if !retry_in.is_zero() {
+            return Err(BreakerOpen { retry_in });
+        }
+        // The trial begins the next pause. So a trial that is dropped, or hangs, cannot keep the breaker open for ever.
+        state.paused_at = Some(now);
+        Ok(())
+    }
+
+    fn failed_at(&self, now: Instant) {
+        let mut state = self.state();
+        state.failures = state.failures.saturating_add(1);
+        if state.failures >= self.failures_max {
+            state.paused_at = Some(now);
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("no holder of the state panics")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json as value;
+
+    use super::*;
+    use crate::testing::{FakeNode, json, problem};
+    use crate::{Client, Error, Options};
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    #[test]
+    fn only_failures_in_a_row_open_it_and_each_pause_admits_one_trial() {
+        let (breaker, now) = (Breaker::new(2, SECOND * 10), Instant::now());
+        breaker.failed_at(now);
+        breaker.succeeded();
+        breaker.failed_at(now);
+        assert_eq!(breaker.admit_at(now), Ok(()));
+        breaker.failed_at(now);
+        let open = |seconds| {
+            Err(BreakerOpen {
+                retry_in: SECOND * seconds,
+            })
+        };
+        assert_eq!(breaker.admit_at(now + SECOND), open(9));
+        assert_eq!(breaker.admit_at(now + SECOND * 10), Ok(()));
+        assert_eq!(breaker.admit_at(now + SECOND * 10), open(10), "one trial at a time");
+        assert_eq!(
+            breaker.admit_at(now + SECOND * 20),
+            Ok(()),
+            "the trial was never heard of"
+        );
+        breaker.failed_at(now + SECOND * 21);
+        assert_eq!(breaker.admit_at(now + SECOND * 30), open(1));
+        breaker.succeeded();
+        assert!(!breaker.is_open());
+        assert_eq!(breaker.admit_at(now + SECOND * 30), Ok(()));
+    }
+
+    #[tokio::test]
+    async fn a_client_counts_outages_but_no_refusals_and_then_asks_nobody() {
+        let node = FakeNode::start(|request, _| match request.path.as_str() {
+            "/v1/records/c/missing" => json(404, problem(404, "not_found", "not_applied")),
+            _ => json(200, value!("not a node")),
+        })
+        .await;
+        let breaker = Breaker::new(1, SECOND * 3600);
+        let client = Client::new(&[&node.url], Options::default()).unwrap();
+        let client = client.with_breaker(breaker.clone());
+        assert_eq!(
+            client.record("c", "missing").await.unwrap_err().code(),
+            Some("not_found")
+        );
+        assert!(!breaker.is_open());
+
+        let dead = Client::new(&[crate::testing::dead_url().await], Options::default()).unwrap();
+        let dead = dead.with_times(SECOND / 20, SECOND / 20).with_breaker(breaker.clone());
+        dead.record("c", "k").await.unwrap_err();
+        assert!(breaker.is_open());
+        let error = client.delete_record("c", "k", None).await.unwrap_err();
+        assert!(
+            matches!(&error, Error::Unavailable { detail, .. } if detail.contains("breaker")),
+            "{error}"
+        );
+        assert_eq!(node.received().len(), 1);
+    }
+}

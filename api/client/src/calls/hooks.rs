@@ -1,0 +1,174 @@
+//! Outgoing hooks: the leader posts changes to a URL. A receiver checks them with `signature.rs`.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::{Progress, json, list};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{present, schema, word};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PutHook {
+    #[schemars(with = "schema::HookUrl")]
+    pub url: String,
+    /// Only the changes of this room. An owner must name one.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub room: Option<String>,
+    /// Only these events.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::ChangeEvents")]
+    pub events: Option<Vec<String>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Hook {
+    #[schemars(with = "schema::Name")]
+    pub hook: String,
+    pub url: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub room: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub events: Option<Vec<String>>,
+    /// Why nothing is sent. `PUT` resumes the hook.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub paused: Option<String>,
+    #[serde(flatten)]
+    pub progress: Progress,
+}
+
+/// The answer to `PUT`.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HookWithSecret {
+    #[serde(flatten)]
+    pub hook: Hook,
+    /// `whsec_` and the key in base64, as Standard Webhooks writes it.
+    pub secret: String,
+}
+
+/// Without the secret.
+impl std::fmt::Debug for HookWithSecret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("HookWithSecret")
+            .field("hook", &self.hook)
+            .finish_non_exhaustive()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HookList {
+    pub hooks: Vec<Hook>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum HookDeliveryState {
+    #[default]
+    Pending,
+    Failed,
+    Delivered,
+}
+
+word!(HookDeliveryState { "pending" => Pending, "failed" => Failed, "delivered" => Delivered });
+
+impl HookDeliveryState {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Pending => "pending",
+            Self::Failed => "failed",
+            Self::Delivered => "delivered",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HookDelivery {
+    /// The position of the change.
+    #[schemars(with = "schema::Position")]
+    pub id: String,
+    pub state: HookDeliveryState,
+    pub event: String,
+    pub attempts: u32,
+    /// Of the last failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct HookDeliveryList {
+    pub deliveries: Vec<HookDelivery>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// What a hook's URL gets.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct HookEvent {
+    /// The event of the change.
+    #[serde(rename = "type")]
+    pub event: String,
+    #[schemars(with = "schema::Time")]
+    pub timestamp: String,
+    #[schemars(with = "schema::Position")]
+    pub position: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub room: Option<String>,
+    /// The content no longer exists, and `data` is `{}`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub gone: bool,
+    pub data: Value,
+}
+
+impl Client {
+    /// Makes the hook, or replaces its settings and resumes it. The secret stays the same.
+    pub async fn put_hook(&self, hook: &str, settings: &PutHook) -> Result<HookWithSecret, Error> {
+        let path = path(&["hooks", hook])?;
+        self.write(Method::PUT, path, Some(json(settings))).await
+    }
+
+    pub async fn hook(&self, hook: &str) -> Result<Hook, Error> {
+        self.read(path(&["hooks", hook])?).await
+    }
+
+    /// One page, by name; `limit` 1 to 500.
+    pub async fn hooks(&self, limit: u32, cursor: Option<&str>) -> Result<HookList, Error> {
+        self.read(list(path(&["hooks"])?, limit, cursor)).await
+    }
+
+    pub async fn delete_hook(&self, hook: &str) -> Result<(), Error> {
+        self.write_silently(Method::DELETE, path(&["hooks", hook])?).await
+    }
+
+    /// One page; `limit` 1 to 500.
+    pub async fn hook_deliveries(
+        &self,
+        hook: &str,
+        state: HookDeliveryState,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<HookDeliveryList, Error> {
+        let query = [
+            ("state", Some(state.as_str().to_owned())),
+            ("limit", Some(limit.to_string())),
+            ("cursor", cursor.map(str::to_owned)),
+        ];
+        self.read(with_query(path(&["hooks", hook, "deliveries"])?, &query))
+            .await
+    }
+
+    /// Has a failed or delivered change sent again.
+    pub async fn retry_hook_delivery(&self, hook: &str, id: &str) -> Result<(), Error> {
+        let path = path(&["hooks", hook, "deliveries", id, "retry"])?;
+        self.write_silently(Method::POST, path).await
+    }
+}

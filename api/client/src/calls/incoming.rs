@@ -1,0 +1,78 @@
+//! Incoming hooks: secret URLs that post to a room.
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::json;
+use crate::attempt::{Request, decode};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::path;
+use crate::wire::{present, schema};
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewIncoming {
+    #[schemars(with = "schema::Name")]
+    pub name: String,
+    /// The member from whom the messages come. Absent: the caller. Only admins may name another.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub sender: Option<String>,
+}
+
+/// A new incoming hook. Its URL is shown only this once.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct IncomingWithUrl {
+    #[schemars(with = "schema::Name")]
+    pub name: String,
+    #[schemars(with = "schema::Name")]
+    pub sender: String,
+    /// Whoever knows it can post to the room.
+    pub url: String,
+}
+
+/// Without the URL.
+impl std::fmt::Debug for IncomingWithUrl {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("IncomingWithUrl")
+            .field("name", &self.name)
+            .field("sender", &self.sender)
+            .finish_non_exhaustive()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Incoming {
+    #[schemars(with = "schema::Name")]
+    pub name: String,
+    /// Absent if the user was deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Name")]
+    pub sender: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct IncomingList {
+    pub incoming: Vec<Incoming>,
+}
+
+impl Client {
+    /// The same name again gets a new URL, and the old one stops working. So the call needs no key.
+    pub async fn create_incoming(&self, room: &str, new: &NewIncoming) -> Result<IncomingWithUrl, Error> {
+        let path = path(&["rooms", room, "incoming"])?;
+        let request = Request::change(Method::POST, path, Some(json(new)));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    /// All incoming hooks of the room, without their URLs.
+    pub async fn incoming(&self, room: &str) -> Result<IncomingList, Error> {
+        self.read(path(&["rooms", room, "incoming"])?).await
+    }
+
+    pub async fn delete_incoming(&self, room: &str, name: &str) -> Result<(), Error> {
+        let path = path(&["rooms", room, "incoming", name])?;
+        self.write_silently(Method::DELETE, path).await
+    }
+}

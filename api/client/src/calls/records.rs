@@ -1,0 +1,121 @@
+//! Records: JSON values under keys, with revisions.
+
+use reqwest::Method;
+use reqwest::header::{HeaderValue, IF_MATCH, IF_NONE_MATCH};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::json;
+use crate::attempt::{Request, decode};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{present, schema};
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PutRecord {
+    /// Any JSON of up to 64 KiB.
+    #[schemars(with = "schema::AnyValue")]
+    pub value: Value,
+    /// Absent: the record stays until it is deleted.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::RecordTtl")]
+    pub ttl_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Record {
+    #[schemars(with = "schema::Name")]
+    pub collection: String,
+    #[schemars(with = "schema::RecordKey")]
+    pub key: String,
+    #[schemars(with = "schema::AnyValue")]
+    pub value: Value,
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+    /// Only if it has a ttl.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_in_ms: Option<u64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct RecordList {
+    pub records: Vec<Record>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// When a write of a record is applied. Otherwise it is refused with 412.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum WriteIf {
+    #[default]
+    Always,
+    /// The record has this revision.
+    Rev(u64),
+    /// There is no such record.
+    Absent,
+}
+
+impl WriteIf {
+    fn guard(self, request: Request) -> Request {
+        match self {
+            Self::Always => request,
+            Self::Rev(rev) => {
+                let tag = HeaderValue::from_str(&format!("\"{rev}\"")).expect("digits in quotes are ASCII");
+                request.header(IF_MATCH, tag)
+            }
+            Self::Absent => request.header(IF_NONE_MATCH, HeaderValue::from_static("*")),
+        }
+    }
+}
+
+/// The path of a record, for the conditions and operations of a transaction.
+///
+/// # Errors
+/// [`Error::Invalid`] for an empty name or key, and for `.` and `..`, which cannot stand in a path.
+pub fn record_path(collection: &str, key: &str) -> Result<String, Error> {
+    path(&["records", collection, key])
+}
+
+impl Client {
+    pub async fn put_record(
+        &self,
+        collection: &str,
+        key: &str,
+        record: &PutRecord,
+        when: WriteIf,
+    ) -> Result<Record, Error> {
+        let path = record_path(collection, key)?;
+        let request = when.guard(Request::write(Method::PUT, path, Some(json(record)), self.next_key()));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    pub async fn record(&self, collection: &str, key: &str) -> Result<Record, Error> {
+        self.read(record_path(collection, key)?).await
+    }
+
+    /// With `rev`, only if the record has that revision.
+    pub async fn delete_record(&self, collection: &str, key: &str, rev: Option<u64>) -> Result<(), Error> {
+        let request = Request::write(Method::DELETE, record_path(collection, key)?, None, self.next_key());
+        let request = rev.map_or(WriteIf::Always, WriteIf::Rev).guard(request);
+        self.execute(&request).await.map(drop)
+    }
+
+    /// One page, by key; `limit` 1 to 500.
+    pub async fn records(
+        &self,
+        collection: &str,
+        prefix: Option<&str>,
+        limit: u32,
+        cursor: Option<&str>,
+    ) -> Result<RecordList, Error> {
+        let query = [
+            ("prefix", prefix.map(str::to_owned)),
+            ("limit", Some(limit.to_string())),
+            ("cursor", cursor.map(str::to_owned)),
+        ];
+        self.read(with_query(path(&["records", collection])?, &query)).await
+    }
+}

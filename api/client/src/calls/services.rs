@@ -1,0 +1,132 @@
+//! The registry of services. Heartbeats are in `heartbeat/instance.rs`, and long polls in `discovery.rs`.
+
+use std::time::Duration;
+
+use reqwest::Method;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{json, list, millis};
+use crate::attempt::{Request, decode};
+use crate::client::Client;
+use crate::error::Error;
+use crate::path::{path, with_query};
+use crate::wire::{Attributes, present, schema, word};
+
+/// What an instance says of itself. All but `critical` are healthy.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase", try_from = "String")]
+#[schemars(!try_from)]
+pub enum InstanceHealth {
+    #[default]
+    Passing,
+    Warning,
+    Critical,
+}
+
+word!(InstanceHealth { "passing" => Passing, "warning" => Warning, "critical" => Critical });
+
+impl InstanceHealth {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Passing => "passing",
+            Self::Warning => "warning",
+            Self::Critical => "critical",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PutInstance {
+    #[schemars(with = "schema::InstanceAddress")]
+    pub address: String,
+    #[schemars(with = "schema::HeartbeatTtl")]
+    pub ttl_ms: u64,
+    /// Absent: `passing`.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "InstanceHealth")]
+    pub health: Option<InstanceHealth>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Instance {
+    #[schemars(with = "schema::Name")]
+    pub instance: String,
+    #[schemars(with = "schema::InstanceAddress")]
+    pub address: String,
+    pub health: InstanceHealth,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "schema::Attributes")]
+    pub attributes: Option<Attributes>,
+    #[schemars(with = "schema::Rev")]
+    pub rev: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Service {
+    #[schemars(with = "schema::Name")]
+    pub service: String,
+    /// A request with it waits for the next change of the service.
+    #[schemars(with = "schema::Position")]
+    pub position: String,
+    pub instances: Vec<Instance>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ServiceSummary {
+    #[schemars(with = "schema::Name")]
+    pub service: String,
+    pub instances: u64,
+    pub healthy: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ServiceList {
+    pub services: Vec<ServiceSummary>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_cursor: Option<String>,
+}
+
+/// Which instances to read. The default is all of them, without waiting.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ServiceQuery {
+    /// Only the healthy ones.
+    pub healthy: bool,
+    /// Of an earlier answer.
+    pub position: Option<String>,
+    /// How long the node waits for a change after `position`, up to a minute.
+    pub wait: Duration,
+}
+
+impl Client {
+    /// Registers the instance, or has its ttl begin anew.
+    pub async fn put_instance(&self, service: &str, instance: &str, said: &PutInstance) -> Result<Instance, Error> {
+        let request = self.repeatable(Method::PUT, path(&["services", service, instance])?, Some(json(said)));
+        decode(&self.execute(&request).await?, true)
+    }
+
+    pub async fn delete_instance(&self, service: &str, instance: &str) -> Result<(), Error> {
+        let path = path(&["services", service, instance])?;
+        self.write_silently(Method::DELETE, path).await
+    }
+
+    /// The instances of a service. An unknown service has none.
+    pub async fn service(&self, service: &str, query: &ServiceQuery) -> Result<Service, Error> {
+        let parameters = [
+            ("healthy", query.healthy.then(|| "true".to_owned())),
+            ("position", query.position.clone()),
+            ("wait_ms", millis(query.wait).map(|wait| wait.to_string())),
+        ];
+        let request = Request::read(with_query(path(&["services", service])?, &parameters)).waiting(query.wait);
+        decode(&self.execute(&request).await?, false)
+    }
+
+    /// One page, by name; `limit` 1 to 500.
+    pub async fn services(&self, limit: u32, cursor: Option<&str>) -> Result<ServiceList, Error> {
+        self.read(list(path(&["services"])?, limit, cursor)).await
+    }
+}

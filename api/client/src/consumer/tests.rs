@@ -1,0 +1,166 @@
+//! A member against a node whose answers are written by hand.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use serde_json::{Value, json as value};
+use tokio::sync::Notify;
+
+use super::*;
+use crate::Options;
+use crate::testing::{FakeNode, Received, Reply, json, problem};
+use crate::wire::Nack;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The id's letter is the room.
+fn delivery(id: &str, attempt: u32) -> Value {
+    value!({"id": id, "attempt": attempt, "position": "1.1.1", "event": "message", "room": id[..1], "data": {}})
+}
+
+fn deliveries(ids: &[&str], attempt: u32) -> Vec<Delivery> {
+    let read = |id: &&str| serde_json::from_value(delivery(id, attempt)).unwrap();
+    ids.iter().map(read).collect()
+}
+
+fn batch(ids: &[&str]) -> Reply {
+    let deliveries: Vec<Value> = ids.iter().map(|id| delivery(id, 1)).collect();
+    json(200, value!({ "deliveries": deliveries }))
+}
+
+/// `next` answers the nth request for deliveries.
+async fn node(next: impl Fn(usize) -> Reply + Send + Sync + 'static) -> FakeNode {
+    let polls = AtomicUsize::new(0);
+    FakeNode::start(move |request, _| match request.path.as_str() {
+        "/v1/consumers/g" => json(
+            200,
+            value!({"group": "g", "visibility_ms": 600_000, "attempts_max": 3, "rev": 1, "position": "1.1.1", "behind": 0,
+                    "pending": 0, "dead": 0, "dropped": 0, "delivered": 0, "redelivered": 0, "acked": 0}),
+        ),
+        "/v1/consumers/g/next" => next(polls.fetch_add(1, Ordering::SeqCst)),
+        _ => Reply::Whole(204, Vec::new(), String::new()),
+    })
+    .await
+}
+
+fn consumer(node: &FakeNode) -> Consumer {
+    Consumer::new(&Client::new(&[&node.url], Options::default()).unwrap(), "g")
+}
+
+fn asked(node: &FakeNode, verb: &str) -> Vec<Received> {
+    let all = node.received().into_iter();
+    all.filter(|request| request.path.ends_with(verb)).collect()
+}
+
+fn acked(node: &FakeNode) -> Vec<String> {
+    let ids = |request: Received| {
+        serde_json::from_str::<crate::wire::Acknowledge>(&request.body)
+            .unwrap()
+            .ids
+    };
+    asked(node, "/ack").into_iter().flat_map(ids).collect()
+}
+
+#[tokio::test]
+async fn a_slow_room_keeps_its_order_and_holds_no_other_back() {
+    let node = node(|poll| match poll {
+        0 => batch(&["a1", "a2"]),
+        _ => batch(&["b1"]),
+    })
+    .await;
+    let (handled, b_is_done) = (&Mutex::new(Vec::new()), &Notify::new());
+    let handle = |delivery: Delivery| async move {
+        match delivery.id.as_str() {
+            "a1" => b_is_done.notified().await,
+            "b1" => b_is_done.notify_one(),
+            _ => {}
+        }
+        handled.lock().unwrap().push(delivery.id);
+        Ok::<_, String>(())
+    };
+    let consumer = consumer(&node).count(3);
+    consumer.run(handle, drop, std::future::pending()).await.unwrap();
+    assert_eq!(*handled.lock().unwrap(), ["b1", "a1", "a2"]);
+    assert_eq!(acked(&node), ["b1", "a1", "a2"]);
+    let polls: Vec<String> = asked(&node, "/next").into_iter().map(|poll| poll.body).collect();
+    assert_eq!(polls, [r#"{"max":3,"wait_ms":20000}"#, r#"{"max":1,"wait_ms":20000}"#]);
+}
+
+#[tokio::test]
+async fn an_error_gives_the_rest_of_the_room_back_and_a_stop_finishes_what_is_held() {
+    let node = node(|poll| match poll {
+        0 => batch(&["a1", "a2", "a3", "b1", "b2"]),
+        _ => Reply::Silence,
+    })
+    .await;
+    let (handled, stop) = (&Mutex::new(Vec::new()), &Notify::new());
+    let handle = |delivery: Delivery| async move {
+        stop.notify_one();
+        handled.lock().unwrap().push(delivery.id.clone());
+        if delivery.id == "a2" { Err("no\nmail") } else { Ok(()) }
+    };
+    consumer(&node).run(handle, drop, stop.notified()).await.unwrap();
+    assert!(!handled.lock().unwrap().contains(&"a3".to_owned()));
+    let mut acked = acked(&node);
+    acked.sort();
+    assert_eq!(acked, ["a1", "b1", "b2"]);
+    let nacks: Vec<String> = asked(&node, "/nack").into_iter().map(|nack| nack.body).collect();
+    assert_eq!(nacks, [r#"{"ids":["a2"],"delay_ms":1000,"reason":"no mail"}"#]);
+}
+
+#[tokio::test]
+async fn a_poll_keeps_its_key_through_an_outage_and_a_refusal_ends_the_member() {
+    let node = node(|poll| match poll {
+        0 => Reply::Close,
+        // This refusal says nothing about the first attempt, so the call ends as unknown.
+        1 => json(400, problem(400, "bad_request", "not_applied")),
+        2 => json(
+            200,
+            value!({"deliveries": [], "lost": {"from": "1.1.1", "to": "1.1.9"}}),
+        ),
+        _ => json(404, problem(404, "not_found", "not_applied")),
+    })
+    .await;
+    let mut notices = Vec::new();
+    let handle = |_| async { Ok::<_, String>(()) };
+    let consumer = consumer(&node);
+    let ended = consumer.run(handle, |notice| notices.push(notice), std::future::pending());
+    assert_eq!(ended.await.unwrap_err().code(), Some("not_found"));
+    assert!(
+        matches!(&notices[..], [ConsumerNotice::Unavailable(_), ConsumerNotice::Lost(lost)] if lost.to == "1.1.9"),
+        "{notices:?}"
+    );
+    let polls = asked(&node, "/next");
+    let keys: Vec<&String> = polls.iter().map(|poll| &poll.headers["idempotency-key"]).collect();
+    assert!(
+        keys[0] == keys[1] && keys[1] == keys[2] && keys[2] != keys[3],
+        "{keys:?}"
+    );
+}
+
+#[test]
+fn a_room_that_comes_again_waits_for_its_running_handler() {
+    let (mut work, now) = (Work::new(SECOND, SECOND * 60), Instant::now());
+    work.add(deliveries(&["a1", "a2", "b1"], 1), now + SECOND);
+    let (slow, _) = work.begin().unwrap();
+    work.add(deliveries(&["a3"], 2), now + SECOND * 2);
+    assert_eq!(work.drop_overdue(now + SECOND), 1, "b1; a2 was replaced");
+    assert!(work.begin().is_none());
+    work.finish(slow, Err("late".into()));
+    assert_eq!(work.begin().unwrap().1.id, "a3");
+}
+
+#[test]
+fn delays_double_up_to_their_bound_and_reasons_fit_the_contract() {
+    let nack = |attempt, error: &str| -> Nack {
+        let mut work = Work::new(SECOND, SECOND * 60);
+        work.add(deliveries(&["a1"], attempt), Instant::now());
+        let (ticket, _) = work.begin().unwrap();
+        work.finish(ticket, Err(error.into()));
+        work.take_receipts(1).unwrap().nacks.remove(0)
+    };
+    let delays = [1, 2, 6, 7, 1000].map(|attempt| nack(attempt, "x").delay_ms.unwrap());
+    assert_eq!(delays, [1000, 2000, 32_000, 60_000, 60_000]);
+    assert_eq!(nack(1, " \n").reason, None);
+    assert_eq!(nack(1, &"张".repeat(400)).reason, Some("张".repeat(341)));
+}

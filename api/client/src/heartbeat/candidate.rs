@@ -1,0 +1,210 @@
+//! A candidate of an election that renews itself.
+
+use std::time::{Duration, Instant};
+
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use super::{Beating, Pace, gone_is_done, is_final, unavailable};
+use crate::client::Client;
+use crate::error::Error;
+use crate::watch::Watch;
+use crate::wire::{Election, PutCandidate};
+
+/// After the election's stream has failed. The heartbeats tell the same meanwhile, only later.
+const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
+
+/// Stands in an election until it resigns or is dropped. If it expires during an outage, it enters again, as the last.
+///
+/// ```no_run
+/// # use quorate_client::{Candidacy, Client, Error, wire::PutCandidate};
+/// # async fn bill(_: Client) {}
+/// # async fn example(client: Client) -> Result<(), Error> {
+/// let terms = PutCandidate { ttl_ms: 10_000, data: None };
+/// let candidacy = Candidacy::enter(&client, "billing", "host-1", terms).await?;
+/// loop {
+///     let token = candidacy.elected().await?;
+///     tokio::select! {
+///         () = bill(client.under_lock("billing", token)) => break,
+///         () = candidacy.deposed(token) => {}
+///     }
+/// }
+/// candidacy.resign().await
+/// # }
+/// ```
+#[derive(Debug)]
+pub struct Candidacy {
+    client: Client,
+    election: String,
+    id: String,
+    beating: Beating<Standing>,
+}
+
+#[derive(Debug, Default)]
+struct Standing {
+    /// While it leads.
+    term: Option<Term>,
+    /// Why the heartbeats have ended.
+    refused: Option<Error>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Term {
+    token: u64,
+    safe_until: Instant,
+}
+
+impl Standing {
+    fn present_term(&self) -> Option<Term> {
+        self.term.filter(|term| Instant::now() < term.safe_until)
+    }
+}
+
+impl Candidacy {
+    /// Enters the election. No other process may use the same `id`: both would lead at once.
+    pub async fn enter(client: &Client, election: &str, id: &str, terms: PutCandidate) -> Result<Self, Error> {
+        let pace = Pace::of(terms.ttl_ms);
+        let asked = Instant::now();
+        let entered = client.put_candidate(election, id, &terms).await?;
+        let heartbeats = Heartbeats {
+            client: pace.client(client),
+            election: election.to_owned(),
+            id: id.to_owned(),
+            terms,
+            pace,
+        };
+        let standing = Standing {
+            term: heartbeats.term(&entered, asked),
+            refused: None,
+        };
+        let (due, watch) = (pace.next(asked, true), client.beside().watch_election(election)?);
+        Ok(Self {
+            client: client.beside(),
+            election: election.to_owned(),
+            id: id.to_owned(),
+            beating: Beating::start(standing, |standing, stop| heartbeats.run(due, watch, standing, stop)),
+        })
+    }
+
+    /// The fencing token, if the candidate certainly leads now.
+    pub fn token(&self) -> Option<u64> {
+        self.beating.state.borrow().present_term().map(|term| term.token)
+    }
+
+    /// Waits until the candidate leads, through any outage, and gives its token.
+    ///
+    /// # Errors
+    /// A heartbeat was refused, for example because the session has ended. The candidacy is over then.
+    pub async fn elected(&self) -> Result<u64, Error> {
+        let mut state = self.beating.state.clone();
+        loop {
+            {
+                let standing = state.borrow_and_update();
+                if let Some(error) = &standing.refused {
+                    return Err(error.clone());
+                }
+                if let Some(term) = standing.present_term() {
+                    return Ok(term.token);
+                }
+            }
+            if state.changed().await.is_err() {
+                return Err(unavailable("the heartbeats have ended".into()));
+            }
+        }
+    }
+
+    /// Ends when the work under this token must stop: another leads, or no heartbeat succeeded and a tenth of the ttl
+    /// (at most a second) is left.
+    pub async fn deposed(&self, token: u64) {
+        let mut state = self.beating.state.clone();
+        loop {
+            let term = state.borrow_and_update().present_term();
+            let Some(term) = term.filter(|term| term.token == token) else {
+                return;
+            };
+            if let Ok(Err(_)) = tokio::time::timeout_at(term.safe_until.into(), state.changed()).await {
+                return;
+            }
+        }
+    }
+
+    /// Leaves the election, so that the next candidate leads at once. Stop the leader's work first.
+    pub async fn resign(self) -> Result<(), Error> {
+        self.beating.finish().await;
+        gone_is_done(self.client.delete_candidate(&self.election, &self.id).await)
+    }
+}
+
+struct Heartbeats {
+    client: Client,
+    election: String,
+    id: String,
+    terms: PutCandidate,
+    pace: Pace,
+}
+
+impl Heartbeats {
+    async fn run(
+        self,
+        mut due: Instant,
+        mut watch: Watch<Election>,
+        standing: watch::Sender<Standing>,
+        stop: CancellationToken,
+    ) {
+        let mut seen_rev = 0;
+        loop {
+            let token = standing.borrow().term.map(|term| term.token);
+            tokio::select! {
+                biased;
+                () = stop.cancelled() => return,
+                () = tokio::time::sleep_until(due.into()) => {}
+                // An event may be old. Only the answer to a heartbeat says for how long the candidate leads.
+                () = self.news(&mut watch, token, seen_rev) => {}
+            }
+            let asked = Instant::now();
+            let answer = self.client.put_candidate(&self.election, &self.id, &self.terms).await;
+            due = self.pace.next(asked, answer.is_ok());
+            match answer {
+                Ok(election) => {
+                    seen_rev = election.rev;
+                    standing.send_modify(|standing| standing.term = self.term(&election, asked));
+                }
+                Err(error) if is_final(&error) => {
+                    standing.send_replace(Standing {
+                        term: None,
+                        refused: Some(error),
+                    });
+                    return;
+                }
+                Err(error) => tracing::debug!(election = self.election, %error, "failed to renew the candidate"),
+            }
+        }
+    }
+
+    /// Ends when the stream says that the candidate has gained or lost the lead.
+    async fn news(&self, watch: &mut Watch<Election>, token: Option<u64>, seen_rev: u64) {
+        loop {
+            match watch.next().await {
+                Ok(election) if election.rev > seen_rev && self.token(&election) != token => return,
+                Ok(_) => {}
+                Err(error) => {
+                    tracing::debug!(election = self.election, %error, "failed to follow the election");
+                    tokio::time::sleep(WATCH_AGAIN_AFTER).await;
+                }
+            }
+        }
+    }
+
+    fn token(&self, election: &Election) -> Option<u64> {
+        let leader = election.leader.as_ref()?;
+        (leader.id == self.id).then_some(leader.token)
+    }
+
+    fn term(&self, election: &Election, asked: Instant) -> Option<Term> {
+        let own = election.candidates.iter().find(|candidate| candidate.id == self.id)?;
+        Some(Term {
+            token: self.token(election)?,
+            safe_until: self.pace.safe_until(asked, own.expires_in_ms),
+        })
+    }
+}
