@@ -20,7 +20,7 @@ use quorate_api::replica::{
 use quorate_search::Search;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{
-    Command, Envelope, Home, Outcome, Position, Question, RunId, SpaceId, Topic, audit, push, version,
+    Command, Envelope, Home, Outcome, Position, Question, RunId, SpaceId, Topic, audit, hooks, push, version,
 };
 use quorate_storage::aside_if;
 use quorate_storage::log::LogId;
@@ -471,6 +471,11 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn has_devices(&self) -> bool {
         let any = self.state.read(|view| push::has_devices(view, SpaceId::MAIN));
+        any.unwrap_or_default()
+    }
+
+    fn has_hooks(&self) -> bool {
+        let any = self.state.read(|view| hooks::has_hooks(view, SpaceId::MAIN));
         any.unwrap_or_default()
     }
 

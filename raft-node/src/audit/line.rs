@@ -124,6 +124,8 @@ fn particular(line: &mut Line<'_>, about: &About) {
         }
         About::Node(node) => line.put("target_node", node),
         About::Replaces(node) => line.put("replaces", node),
+        About::Lock(lock) => line.put("lock", lock),
+        About::Name(name) => line.put("name", name),
     }
 }
 

@@ -14,7 +14,7 @@ use bincode::{Decode, Encode};
 pub use self::deeds::{About, Deed, Field, of_command};
 pub use self::origin::{OF_THE_NODE, Origin};
 use crate::apply::{Changed, Context, Done, Response, Rules, Swept, Traits};
-use crate::command::{Caller, Envelope};
+use crate::command::{Caller, Command};
 use crate::entity::UserRole;
 use crate::ids::{Position, Revision, SpaceId, UserId};
 use crate::journal::{self, Touched};
@@ -92,17 +92,22 @@ pub(crate) struct Pending {
 
 impl Pending {
     /// None: the audit does not tell of such commands, or nobody follows it.
-    pub(crate) fn of<V: View>(read: &Reader<'_, V>, who: &Who, envelope: &Envelope) -> Result<Option<Self>, Fatal> {
-        let Some((deed, about)) = of_command(&envelope.command) else {
+    pub(crate) fn of<V: View>(
+        read: &Reader<'_, V>,
+        who: &Who,
+        request_id: &str,
+        command: &Command,
+    ) -> Result<Option<Self>, Fatal> {
+        let Some((deed, about)) = of_command(command) else {
             return Ok(None);
         };
-        let by_node = who.is_root() && envelope.request_id == OF_THE_NODE;
+        let by_node = who.is_root() && request_id == OF_THE_NODE;
         if by_node || !is_kept(read.view, read.space)? {
             return Ok(None);
         }
         Ok(Some(Self {
             who: who.into(),
-            origin: Origin::read(&envelope.request_id),
+            origin: Origin::read(request_id),
             deed,
             about,
         }))

@@ -5,22 +5,26 @@ use bincode::{BorrowDecode, Decode, Encode};
 
 use crate::apply::timers::Tick;
 use crate::apply::{
-    Acquired, Act, Again, Changed, Context, Deleted, DirectRoom, Joined, LockHeld, Ran, Replay, Response, Rules,
+    Acquired, Act, Again, Changed, Context, Deleted, DirectRoom, Joined, Ran, Renewed, Replay, Response, Rules,
     SendAnswer, SessionCreated, Swept, Traits, VersionRaised,
 };
 use crate::audit::{KeepAudit, NoteAudit};
 use crate::bans::BanUser;
 use crate::blocks::BlockUser;
 use crate::codec::{self, DecodeError, Kind, Since};
+use crate::consumers::{DeleteQueue, PutGroup, QueueInfo, Requeue, Requeued, SettleDeliveries, TakeDeliveries, Taken};
 use crate::direct::OpenDirect;
 use crate::edits::{EditMessage, RedactMessage};
+use crate::elections::{DeleteCandidate, Election, PutCandidate};
 use crate::entity::{Message, Room, User};
 use crate::files::{AddFile, File, SweepFiles};
+use crate::hooks::{PauseHook, PutHook};
 use crate::identities::{LinkIdentity, ProlongSession, SignInAs, UnlinkIdentity};
 use crate::ids::{FencingToken, Revision, RunId, SpaceId, TokenHash};
+use crate::incoming::{AddIncoming, DeleteIncoming, Incoming};
 use crate::invitations::Invite;
 use crate::journal::{KeepPlace, TrimJournal};
-use crate::locks::{AbandonLock, AcquireLock, DropWaiters, ReleaseLock, RenewLock};
+use crate::locks::{AbandonLock, AcquireLock, BreakLock, DropWaiters, ReleaseLock, RenewLock, ShareLock};
 use crate::members::{MuteRoom, PutMember, RemoveMember};
 use crate::messages::SendMessages;
 use crate::new_password::{AllowPassword, SetPassword};
@@ -29,14 +33,17 @@ use crate::purges::{AdvanceRedactions, RedactAllOf};
 use crate::push::{ClaimDue, ForgetDevice, KeepPushKey, PutDevice, PutNotifications};
 use crate::reactions::React;
 use crate::receipts::PutReceipts;
+use crate::records::{DeleteRecord, PutRecord, Record};
 use crate::refusal::Refusal;
 use crate::rejection::{Rejection, Stop};
 use crate::reports::{CloseReport, ReportMessage};
 use crate::retention::TrimRoom;
 use crate::rooms::{CreateRoom, DeleteRoom, UpdateRoom};
 use crate::rows::Decided;
+use crate::services::{DeleteInstance, Instance, PutInstance};
 use crate::sessions::{CreateSession, EndOneSession, EndSession, OpenSession};
 use crate::threads::ReadThread;
+use crate::txn::{Transact, Transacted};
 use crate::user_data::PutData;
 use crate::users::{CreateUser, DeleteUser, UpdateUser};
 use crate::version::RaiseVersion;
@@ -249,7 +256,8 @@ macro_rules! commands {
                 }
             }
 
-            pub(crate) fn check(&mut self) -> Result<(), Rejection> {
+            /// What is wrong with it in itself, whatever the state. Brings its fields into canonical form.
+            pub fn check(&mut self) -> Result<(), Rejection> {
                 match self {
                     $(Command::$command(command) => Rules::check(command),)*
                 }
@@ -295,7 +303,7 @@ commands! {
     CreateSession -> SessionCreated, once;
     EndSession -> Deleted, once;
     AcquireLock -> Acquired, keyed;
-    RenewLock -> LockHeld, keyed;
+    RenewLock -> Renewed, keyed;
     ReleaseLock -> Deleted, keyed;
     AbandonLock -> Swept, once;
     DropWaiters -> Swept, once;
@@ -334,4 +342,22 @@ commands! {
     PutNotifications -> Changed, keyed;
     KeepPushKey -> Changed, once;
     ClaimDue -> Changed, once;
+    PutRecord -> Record, keyed;
+    DeleteRecord -> Deleted, keyed;
+    Transact -> Transacted, keyed;
+    PutInstance -> Instance, keyed;
+    DeleteInstance -> Deleted, keyed;
+    PutCandidate -> Election, keyed;
+    DeleteCandidate -> Deleted, keyed;
+    ShareLock -> Acquired, keyed;
+    BreakLock -> Deleted, keyed;
+    PutGroup -> Box<QueueInfo>, keyed;
+    DeleteQueue -> Deleted, keyed;
+    TakeDeliveries -> Taken, once;
+    SettleDeliveries -> Changed, once;
+    Requeue -> Requeued, keyed;
+    PutHook -> Box<QueueInfo>, keyed;
+    PauseHook -> Changed, once;
+    AddIncoming -> Incoming, once;
+    DeleteIncoming -> Deleted, keyed;
 }

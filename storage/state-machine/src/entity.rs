@@ -11,7 +11,7 @@ use crate::ids::{FencingToken, Revision, RoomId, Seq, UserId};
 pub enum UserRole {
     #[default]
     User,
-    /// A program, such as a bot. It may do what any user may.
+    /// A program, such as a bot. It may do what any user may, and use the bus.
     Service,
     /// Whatever root may do.
     Admin,

@@ -2,6 +2,7 @@
 //! events carry references.
 
 use bincode::{Decode, Encode};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash};
 use crate::journal::Touched;
@@ -161,4 +162,27 @@ pub enum Topic {
     Session(TokenHash),
     /// Anything at all, for those who follow the journal.
     Journal,
+    /// What has a name and need not exist yet, by a hash of it. Two names of one hash only wake each other's watchers.
+    Named(u64),
+    /// A hook was made, changed, paused or deleted.
+    Hooks,
+}
+
+impl Topic {
+    /// Anything that the lock of this name shows.
+    pub fn lock(name: &str) -> Self {
+        Self::named("lock", name)
+    }
+
+    pub fn election(name: &str) -> Self {
+        Self::named("election", name)
+    }
+
+    pub fn service(name: &str) -> Self {
+        Self::named("service", name)
+    }
+
+    fn named(kind: &str, name: &str) -> Self {
+        Self::Named(xxh3_64_with_seed(name.as_bytes(), xxh3_64(kind.as_bytes())))
+    }
 }

@@ -18,7 +18,7 @@ fn bad(detail: impl Into<String>) -> Rejection {
     Rejection::new(Code::BadRequest, detail)
 }
 
-fn label(what: &str, value: &str, bytes_max: usize) -> Result<(), Rejection> {
+pub(crate) fn label(what: &str, value: &str, bytes_max: usize) -> Result<(), Rejection> {
     if value.len() > bytes_max {
         return Err(bad(format!(
             "{what} has at most {bytes_max} bytes, this one has {}",
@@ -193,7 +193,7 @@ pub fn session_ttl_ms(value: u64) -> Result<(), Rejection> {
     range("ttl_ms", value, SESSION_TTL_MS_MIN, SESSION_TTL_MS_MAX)
 }
 
-fn range(what: &str, value: u64, min: u64, max: u64) -> Result<(), Rejection> {
+pub(crate) fn range(what: &str, value: u64, min: u64, max: u64) -> Result<(), Rejection> {
     if (min..=max).contains(&value) {
         return Ok(());
     }

@@ -14,17 +14,15 @@ use std::cmp::Ordering;
 use bincode::{Decode, Encode};
 
 use crate::apply::{Context, Done, Outcome, Rules, Swept, Traits};
-use crate::audit;
-use crate::event::Event;
 use crate::ids::{Epoch, LockId, Position, Revision, RoomId, Seq, SpaceId, UserId};
 use crate::keys::{Group, Place, at};
-use crate::names;
 use crate::read::Reader;
 use crate::refusal::{Refusal, RootsOnly};
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{JournalRow, JournalStartRow, PlaceRow, Row};
 use crate::version::JOURNAL;
 use crate::view::{Overlay, View, successor};
+use crate::{audit, changes, names};
 
 /// What a change touched. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -101,26 +99,27 @@ pub enum Touched {
     Audit,
     /// A file was uploaded, or some were released or removed.
     Files,
+    /// A record, a service or an election changed. [`crate::changes`] keeps its name.
+    Named {
+        index: u32,
+    },
+    /// A group or a hook was made, changed or deleted.
+    Queues,
 }
 
 /// Writes down what an entry of the log did. Call it once for each entry, after its last command.
 pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outcome]) -> Result<(), Fatal> {
     state.end_entry();
-    let mut first = None;
-    let mut touched = Vec::with_capacity(outcomes.len());
+    let mut all: Vec<(Revision, Touched)> = Vec::with_capacity(outcomes.len());
     for outcome in outcomes {
-        let here = outcome
-            .events
-            .iter()
-            .map(Event::touched)
-            .chain(outcome.touched.iter().copied());
-        for what in here {
-            let first: &Revision = first.get_or_insert(outcome.revision);
-            let offset = u32::try_from(outcome.revision.0 - first.0).expect("an entry has few commands");
-            touched.push((offset, what));
-        }
+        all.extend(outcome.events.iter().map(|event| (event.rev, event.touched())));
+        all.extend(&outcome.touched);
     }
-    let Some(first) = first else { return Ok(()) };
+    // A command may have many revisions. The sort is stable: in each one, the events stay first.
+    all.sort_by_key(|(rev, _)| *rev);
+    let Some(&(first, _)) = all.first() else { return Ok(()) };
+    let offset = |rev: Revision| u32::try_from(rev.0 - first.0).expect("an entry has few changes");
+    let touched = all.into_iter().map(|(rev, what)| (offset(rev), what)).collect();
     let read = Reader { view: &*state, space };
     if read.version()? < JOURNAL {
         return Ok(());
@@ -291,6 +290,7 @@ impl Rules for TrimJournal {
         let to = at::Journal { rev: kept_from }.encode(context.space);
         context.state.delete_range(from, to);
         audit::trim(context, kept_from)?;
+        changes::trim(context, kept_from)?;
         let after = Revision(kept_from.0 - 1);
         context.put_unseen(at::JournalStart {}, &JournalStartRow { after });
         Ok(done)

@@ -8,13 +8,18 @@ use std::ops::Range;
 use crate::audit::{AuditRow, AuditorsRow};
 use crate::bans::BanRow;
 use crate::blocks::{BlockedRow, ShunnedRow};
+use crate::changes::NamedRow;
 use crate::codec::Kind;
+use crate::consumers::{DeadRow, QueueRow, WindowRow};
 use crate::contents::{ContentRow, Digest, KeptRow};
 use crate::direct::DirectRow;
+use crate::elections::{CandidateRow, ElectionRow, ElectionsRow};
 use crate::files::{DroppedRoomRow, FileId, FileRoomRow, FileRow, RoomFileRow, UnnamedRow, UsageRow};
 use crate::identities::{IdentityRow, UserIdentityRow};
-use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::ids::{FencingToken, LockId, Revision, RoomId, Seq, SpaceId, TokenHash, UserId};
+use crate::incoming::IncomingRow;
 use crate::invitations::{InvitationRow, UserInvitationRow};
+use crate::locks::{SharerRow, SharerSinceRow};
 use crate::mentions::MentionRow;
 use crate::new_password::PasswordTokenRow;
 use crate::own::OwnRow;
@@ -22,10 +27,12 @@ use crate::pins::PinRow;
 use crate::purges::{PurgeRow, PurgingRow};
 use crate::push::{DevicesRow, EagerRow, ImportedAnswerRow, NotifierRow, PushKeyRow, WishesRow};
 use crate::reactions::{ReactedRow, ReactionsRow};
+use crate::records::{RecordRow, RecordTimerRow};
 use crate::rejection::Fatal;
 use crate::reports::{ReportRow, ReportedRow};
 use crate::retention::{ForgetfulRow, HourRow};
 use crate::rows::*;
+use crate::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
 use crate::threads::{AnswerRow, LastAnswerRow, ThreadReadRow, ThreadRow};
 use crate::user_data::{DataKeysRow, DataRow};
 
@@ -274,7 +281,7 @@ keys! {
     Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, ByItself;
     /// The queue in which dedup records expire.
     DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, ByItself;
-    /// The queue in which locks, waiters and sessions expire.
+    /// The queue in which all else expires: see [`Expiring`].
     Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, ByItself;
 
     /// A message that somebody has reported, by the change.
@@ -288,6 +295,42 @@ keys! {
     Waiter { lock: LockId, since: Revision } = 0x52, WaiterRow = 37, ByItself;
     /// The same, by the node at which he waits.
     HomeWaiter { node: u64, lock: LockId, since: Revision } = 0x53, HomeWaiterRow = 38, ByItself;
+    /// Somebody who holds the lock together with others.
+    Sharer { lock: LockId, token: FencingToken } = 0x54, SharerRow = 170, ByItself;
+    /// The same, by the change with which the sharer asked.
+    SharerSince { lock: LockId, since: Revision } = 0x55, SharerSinceRow = 171, ByItself;
+
+    /// What is counted of all elections.
+    Elections {} = 0x56, ElectionsRow = 172, ByItself;
+    /// An election: who leads.
+    Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, ByItself;
+    /// A candidate, by the changes that made the election and the candidate.
+    Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, ByItself;
+
+    /// A record, by its collection and key: see [`joined`].
+    Record<'a> { name: &'a str } = 0x90, RecordRow = 175, ByItself;
+    /// A record with a ttl, by its last change.
+    RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, ByItself;
+
+    /// What is counted of all services.
+    Services {} = 0x92, ServicesRow = 177, ByItself;
+    /// A service that has instances.
+    Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, ByItself;
+    /// An instance, by its service and name: see [`joined`].
+    Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, ByItself;
+    /// The same, by its last change.
+    InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, ByItself;
+
+    /// What a revision changed that the journal cannot name by a number.
+    Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, ByItself;
+    /// A consumer group or a hook: its settings.
+    Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, ByItself;
+    /// Its place in the journal and its pending changes, by the change that made it.
+    Window { queue: Revision } = 0xa2, WindowRow = 202, ByItself;
+    /// A change that it has given up.
+    Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, ByItself;
+    /// An incoming hook, by the hash of its secret.
+    Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, WithRoom;
 
     /// What an entry of the log did, by its first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, ByItself;
@@ -306,6 +349,13 @@ pub enum Expiring {
     Lock(LockId),
     Waiter(LockId, Revision),
     Session(UserId, Revision),
+    Sharer(LockId, FencingToken),
+    /// As in [`at::Candidate`].
+    Candidate(Revision, Revision),
+    /// As in [`at::RecordTimer`].
+    Record(Revision),
+    /// As in [`at::InstanceTimer`].
+    Instance(Revision),
 }
 
 /// What expires, in the key of the queue. Tags are never reused.
@@ -313,6 +363,21 @@ mod expiring {
     pub(super) const LOCK: u8 = 1;
     pub(super) const WAITER: u8 = 2;
     pub(super) const SESSION: u8 = 3;
+    pub(super) const SHARER: u8 = 4;
+    pub(super) const CANDIDATE: u8 = 5;
+    pub(super) const RECORD: u8 = 6;
+    pub(super) const INSTANCE: u8 = 7;
+}
+
+/// A name and a text as the one text that a key can have. No name has a `/`, so all with the same name lie together.
+pub(crate) fn joined(name: &str, text: &str) -> String {
+    format!("{name}/{text}")
+}
+
+/// The parts that [`joined`] was given.
+pub(crate) fn parted(text: &str) -> Result<(&str, &str), Fatal> {
+    let parts = text.split_once('/');
+    parts.ok_or_else(|| Fatal::Corrupt(format!("malformed key: {text:?}")))
 }
 
 /// Keys that lie together: all of one type, or those of them that begin with the same fields.
@@ -333,6 +398,14 @@ impl Group {
     /// `first` is the key's first field, or a pair of its first two.
     pub(crate) fn of<'k, K: Place<'k>>(first: impl First) -> Self {
         Self::with_tag(K::TAG, first)
+    }
+
+    /// Of keys that have only a text: those whose text begins so.
+    pub(crate) fn beginning<'k, K: Place<'k>>(text: &str) -> Self {
+        Self {
+            tag: K::TAG,
+            first: text.as_bytes().to_vec(),
+        }
     }
 
     fn with_tag(tag: u8, first: impl First) -> Self {
@@ -408,7 +481,7 @@ macro_rules! numbers {
     )*};
 }
 
-numbers!(UserId, RoomId, LockId, Revision, Seq);
+numbers!(UserId, RoomId, LockId, Revision, Seq, FencingToken);
 
 impl Part<'_> for u64 {
     fn write(&self, writer: &mut Writer) {
@@ -472,6 +545,22 @@ impl Part<'_> for Expiring {
                 writer.bytes(&[expiring::SESSION]);
                 (user, began).write_first(writer);
             }
+            Expiring::Sharer(lock, token) => {
+                writer.bytes(&[expiring::SHARER]);
+                (lock, token).write_first(writer);
+            }
+            Expiring::Candidate(election, since) => {
+                writer.bytes(&[expiring::CANDIDATE]);
+                (election, since).write_first(writer);
+            }
+            Expiring::Record(rev) => {
+                writer.bytes(&[expiring::RECORD]);
+                rev.write(writer);
+            }
+            Expiring::Instance(rev) => {
+                writer.bytes(&[expiring::INSTANCE]);
+                rev.write(writer);
+            }
         }
     }
 
@@ -480,6 +569,10 @@ impl Part<'_> for Expiring {
             expiring::LOCK => Expiring::Lock(Part::read(reader)?),
             expiring::WAITER => Expiring::Waiter(Part::read(reader)?, Part::read(reader)?),
             expiring::SESSION => Expiring::Session(Part::read(reader)?, Part::read(reader)?),
+            expiring::SHARER => Expiring::Sharer(Part::read(reader)?, Part::read(reader)?),
+            expiring::CANDIDATE => Expiring::Candidate(Part::read(reader)?, Part::read(reader)?),
+            expiring::RECORD => Expiring::Record(Part::read(reader)?),
+            expiring::INSTANCE => Expiring::Instance(Part::read(reader)?),
             _ => return None,
         })
     }

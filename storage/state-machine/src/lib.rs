@@ -12,19 +12,24 @@ mod attributes;
 pub mod audit;
 pub mod bans;
 pub mod blocks;
+pub mod changes;
 pub mod codec;
 pub mod command;
+pub mod consumers;
 pub mod contents;
 pub mod direct;
 pub mod directory;
 pub mod edits;
+pub mod elections;
 pub mod entity;
 pub mod event;
 pub mod fields;
 pub mod files;
 pub mod history;
+pub mod hooks;
 pub mod identities;
 pub mod ids;
+pub mod incoming;
 pub mod invitations;
 pub mod journal;
 pub mod keys;
@@ -48,6 +53,7 @@ pub mod query;
 pub mod reactions;
 mod read;
 pub mod receipts;
+pub mod records;
 mod refusal;
 pub mod rejection;
 pub mod reports;
@@ -56,9 +62,12 @@ pub mod rooms;
 mod row_cache;
 mod rows;
 pub mod search;
+pub mod services;
 pub mod sessions;
 pub mod stream;
 pub mod threads;
+mod ttl;
+pub mod txn;
 pub mod user_data;
 pub mod users;
 pub mod version;
@@ -75,6 +84,7 @@ pub use command::{
 pub use direct::OpenDirect;
 pub use directory::FindRooms;
 pub use edits::{EditMessage, ListRevisions, RedactMessage};
+pub use elections::{Candidate, DeleteCandidate, Election, GetElection, Leader, PutCandidate};
 pub use entity::{
     Join, Lock, LockHolder, LockWait, LockWaiter, Member, Message, MessageRef, MessageRevision, Retention, Role, Room,
     RoomKind, User, UserRole,
@@ -88,7 +98,10 @@ pub use ids::{
 };
 pub use invitations::{Invitation, Invite, ListInvitations, ListInvited};
 pub use journal::{KeepPlace, TrimJournal};
-pub use locks::{AbandonLock, AcquireLock, DropWaiters, GetLock, GetWait, ListLocks, ReleaseLock, RenewLock};
+pub use locks::{
+    AbandonLock, AcquireLock, BreakLock, DropWaiters, FullLock, GetFullLock, GetLock, GetWait, ListFullLocks,
+    ListLocks, LockBroken, LockMode, ReleaseLock, RenewLock, ShareLock,
+};
 pub use members::{ListMembers, MuteRoom, PutMember, RemoveMember};
 pub use memory::{Memory, MemoryView, state_hash};
 pub use mentions::Mentions;
@@ -103,14 +116,18 @@ pub use purges::{AdvanceRedactions, ListRedactions, RedactAllOf};
 pub use query::{Answered, Ask, Asked, GetPosition, Listed, Query, Question, query};
 pub use reactions::{ListReactions, React, Reaction, Reactor};
 pub use receipts::{GetStatus, GetUnread, ListReceipts, PutReceipts, Receipt, Unread};
+pub use records::{DeleteRecord, GetRecord, ListRecords, PutRecord, Record};
 pub use rejection::{Code, Fatal, Rejection};
 pub use reports::{CloseReport, ListReports, ReportMessage};
 pub use retention::{RetentionPatch, TrimRoom};
 pub use rooms::{CreateRoom, DeleteRoom, GetRoom, ListRooms, UpdateRoom};
 pub use row_cache::RowCache;
+pub use services::{DeleteInstance, GetService, Health, Instance, ListServices, PutInstance, Service, ServiceCount};
 pub use sessions::{CreateSession, EndOneSession, EndSession, ListSessions, OpenSession, Session};
 pub use stream::{GetChanges, RoomChange, RoomChangeBody, RoomChanges, RoomCursor};
 pub use threads::{GetThread, ListThreads, ReadThread, Thread};
+pub use ttl::Ttl;
+pub use txn::{Condition, Subject, Transact, Transacted};
 pub use user_data::{GetData, ListData, PutData};
 pub use users::{
     CreateUser, DeleteUser, FindUsers, GetPasswordHash, GetUser, ListUsers, Me, NewUser, UpdateUser, WhoAmI,

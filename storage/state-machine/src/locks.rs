@@ -1,37 +1,55 @@
-//! Locks: exclusive, with a ttl on the replicated clock and a fencing token for each grant.
+//! Locks: exclusive or shared, with a ttl on the replicated clock and a fencing token for each grant.
 //!
 //! - A lock is held until it is given back or its ttl is over. An entry whose clock has reached the end finds
 //!   it free, swept or not.
 //! - Who waits is served first come, first served, in the entry in which the lock becomes free; nobody is
 //!   granted anything after his deadline, or after he was given up.
+//! - Sharers and the others wait in one queue. So a sharer does not overtake somebody who waits to hold the lock alone, and
+//!   sharers at the head of the queue are granted together, each in a revision of its own.
 //! - The token is made of the revision of the grant, so a later grant's is larger, on every lock and for ever.
 //!   `check_held` compares it in the entry of the write that it guards.
 //! - Under an idempotency key a wait is one wait, however often it is asked for. Once it was asked for twice, the end
 //!   of a connection ends nothing any more: which of them its owner listens at, nobody can know.
 
+mod breaking;
+mod holding;
+mod sharing;
 mod shown;
 mod waiting;
 
 use bincode::{Decode, Encode};
 
-pub use self::shown::{GetLock, GetWait, ListLocks, homes};
+pub(crate) use self::breaking::Break;
+pub use self::breaking::{BreakLock, LockBroken, REASON_BYTES_MAX, check_reason};
+use self::holding::{
+    create, end, find, grant, has_room, holder_with, holders, must_lock, next_token, release, save, serve, settle,
+};
+pub use self::sharing::{LockMode, SHARERS_MAX, SHARERS_SHOWN_MAX, ShareLock};
+pub(crate) use self::sharing::{SharerRow, SharerSinceRow, Sharers, expire_sharer};
+pub use self::shown::{FullLock, GetFullLock, GetLock, GetWait, ListFullLocks, ListLocks, homes};
 pub(crate) use self::waiting::expire_waiter;
 pub use self::waiting::{AbandonLock, DropWaiters};
-use crate::apply::{Acquired, Again, Context, Deleted, Done, LockHeld, LockWaiting, Replay, Rules, Traits, timers};
+use crate::apply::{
+    Acquired, Again, Context, Deleted, Done, LockHeld, LockWaiting, Renewed, Replay, Rules, ShareRenewed, Traits,
+    timers,
+};
+use crate::codec::Since;
 use crate::command::{Home, IfLock};
 use crate::event::Topic;
-use crate::ids::{FencingToken, LockId, Revision, UserId, WaiterId};
+use crate::ids::{FencingToken, LockId, Revision, WaiterId};
 use crate::journal::Touched;
 use crate::keys::{Expiring, at};
-use crate::limits::{LOCK_KEPT_MS, LOCK_WAITERS_MAX, LOCKS_MAX};
-use crate::planted::{Bug, is_planted};
+use crate::limits::{LOCK_KEPT_MS, LOCK_TTL_MS_MAX, LOCK_WAITERS_MAX};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, HolderRow, LockNameRow, LockRow, TimersRow, WaiterRow};
+use crate::rows::{Decided, HolderRow, LockRow, TimersRow, WaiterRow};
 use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::View;
-use crate::{fields, names};
+use crate::{elections, fields, names};
+
+// A lock is forgotten only after its sharers have expired.
+const _: () = assert!(LOCK_TTL_MS_MAX < LOCK_KEPT_MS);
 
 /// Takes the lock if it is free; else waits for it, if the caller wants to.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -67,7 +85,7 @@ impl Rules for AcquireLock {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Acquired>, Stop> {
-        acquire(context, self)
+        acquire(context, self, LockMode::Exclusive)
     }
 }
 
@@ -128,34 +146,49 @@ impl Rules for RenewLock {
         self.ttl_ms.map_or(Ok(()), fields::lock_ttl_ms)
     }
 
-    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<LockHeld>, Stop> {
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Renewed>, Stop> {
         let (id, mut row, mut holder) = own(context, &self.lock, self.token)?;
+        let before_ms = holder.expires_ms;
         holder.expires_ms = context.now_ms().saturating_add(self.ttl_ms.unwrap_or(holder.ttl_ms));
-        let answer = held(context, &holder);
-        row.holder = Some(holder);
+        let held = held(context, &holder);
+        let answer = if row.holder.is_some() {
+            row.holder = Some(holder);
+            Renewed::Exclusive(held)
+        } else {
+            sharing::renew(context, id, before_ms, holder)?;
+            Renewed::Shared(ShareRenewed { held })
+        };
         save(context, id, row)?;
         Ok(Done::new(answer))
     }
 }
 
 impl Again for RenewLock {
-    fn keep(held: &LockHeld, now_ms: u64) -> Decided {
-        Decided::LockRenewed {
-            owner: held.owner.clone(),
-            token: held.token,
-            expires_ms: now_ms.saturating_add(held.expires_in_ms),
+    fn keep(answer: &Renewed, now_ms: u64) -> Decided {
+        match answer {
+            Renewed::Exclusive(held) => Decided::LockRenewed {
+                owner: held.owner.clone(),
+                token: held.token,
+                expires_ms: now_ms.saturating_add(held.expires_in_ms),
+            },
+            Renewed::Shared(ShareRenewed { held }) => Decided::ShareRenewed {
+                owner: held.owner.clone(),
+            },
         }
     }
 
-    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<LockHeld, Stop> {
-        let Decided::LockRenewed { owner, token, .. } = kept else {
-            return Err(Refusal::KeyUsed.into());
-        };
-        Ok(LockHeld {
+    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Renewed, Stop> {
+        let expires_in_ms = left_of(&now.read(), &self.lock, self.token, now.now_ms)?;
+        let held = |owner| LockHeld {
             owner,
-            token,
-            expires_in_ms: left_of(&now.read(), &self.lock, token, now.now_ms)?,
-        })
+            token: self.token,
+            expires_in_ms,
+        };
+        match kept {
+            Decided::LockRenewed { owner, .. } => Ok(Renewed::Exclusive(held(owner))),
+            Decided::ShareRenewed { owner } => Ok(Renewed::Shared(ShareRenewed { held: held(owner) })),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
     }
 }
 
@@ -178,25 +211,54 @@ impl Rules for ReleaseLock {
     }
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
-        let (id, mut row, _) = own(context, &self.lock, self.token)?;
-        end(context, id, &mut row)?;
+        let (id, mut row, holder) = own(context, &self.lock, self.token)?;
+        release(context, id, &mut row, &holder)?;
         save(context, id, row)?;
         Ok(Done::new(Deleted))
     }
 }
 
-/// `If-Lock`: the write goes through only under a lock that is held, with exactly this token.
+/// `If-Lock`: the write goes through only with the token of a present holder, or of the leader of the election of this name.
 pub(crate) fn check_held<V: View>(context: &Context<'_, V>, wanted: &IfLock) -> Result<(), Stop> {
-    let held = find(context, &wanted.name)?.and_then(|(_, row)| row.holder);
-    if held.is_some_and(|holder| holder.token == wanted.token && holder.expires_ms > context.now_ms()) {
+    let (read, now_ms) = (context.read(), context.now_ms());
+    let found = find(&read, &wanted.name)?;
+    if let Some((id, row)) = &found
+        && holder_with(&read, *id, row, wanted.token, now_ms)?.is_some()
+    {
         return Ok(());
     }
+    if elections::is_led_with(&read, &wanted.name, wanted.token, now_ms)? {
+        return Ok(());
+    }
+    if let Some((_, row)) = &found {
+        breaking::check_not_broken(row, wanted.token)?;
+    }
     Err(lost(&wanted.name, wanted.token))
+}
+
+/// A transaction's condition: the lock is as it was at a revision; with none, nobody holds it.
+pub(crate) fn is_at<V: View>(
+    read: &Reader<'_, V>,
+    name: &str,
+    rev: Option<Revision>,
+    now_ms: u64,
+) -> Result<bool, Fatal> {
+    let Some((id, row)) = find(read, name)? else {
+        return Ok(rev.is_none());
+    };
+    let live = holders(read, id, &row, now_ms)?.len();
+    // A holder whose time is over is a change, also before the sweep gives it a revision.
+    let counted = usize::from(row.holder.is_some()) + row.sharers.0.count as usize;
+    Ok(rev.map_or(live == 0, |rev| rev == row.rev && live == counted))
 }
 
 /// The time of a lock is over: a held one goes on to whoever's turn it is, a free one is forgotten.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Result<(), Stop> {
     let mut row = must_lock(context, id)?;
+    // The same sweep has removed a sharer, and so moved the time.
+    if row.timer_ms > context.now_ms() {
+        return Ok(());
+    }
     if row.holder.is_some() {
         settle(context, id, &mut row)?;
         return save(context, id, row);
@@ -205,6 +267,7 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Resul
     context.delete(at::Lock { lock: id });
     context.delete(at::LockName { name: &row.name });
     context.touch(Touched::Lock { lock: id });
+    context.wake(Topic::lock(&row.name));
     let timers = context.timers()?;
     let locks = timers.locks - 1;
     context.put(at::Timers {}, &TimersRow { locks, ..timers });
@@ -213,8 +276,8 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Resul
 
 // ---- below: the steps ----
 
-fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock) -> Result<Done<Acquired>, Stop> {
-    let found = find(context, &asked.lock)?;
+fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: LockMode) -> Result<Done<Acquired>, Stop> {
+    let found = find(&context.read(), &asked.lock)?;
     context.check_conditions(found.as_ref().map(|(_, row)| row.rev))?;
     let (id, mut row) = match found {
         Some(found) => found,
@@ -222,11 +285,11 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock) -> Result<
     };
     settle(context, id, &mut row)?;
     let since = context.rev;
-    if row.holder.is_none() {
+    if row.waiters == 0 && has_room(&row, mode) {
         let holder = HolderRow {
             owner: asked.owner,
             caller: context.who.id,
-            token: token(context),
+            token: next_token(context, id, &row),
             since,
             waiter: asked.waiter,
             ttl_ms: asked.ttl_ms,
@@ -234,7 +297,7 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock) -> Result<
             data: asked.data,
         };
         let answer = held(context, &holder);
-        grant(&mut row, holder);
+        grant(context, id, &mut row, holder, mode)?;
         save(context, id, row)?;
         return Ok(Done::new(Acquired::Held(answer)));
     }
@@ -259,6 +322,7 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock) -> Result<
         deadline_ms: context.now_ms().saturating_add(asked.wait_ms),
         data: asked.data,
         key: context.key.clone(),
+        shares: Since(mode == LockMode::Shared),
     };
     context.put(at::Waiter { lock: id, since }, &waiter);
     waiting::put_home(context, id, since, waiter.home);
@@ -268,147 +332,29 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock) -> Result<
     Ok(Done::new(Acquired::Waiting(LockWaiting { lock: id, since })))
 }
 
-fn find<V: View>(context: &Context<'_, V>, name: &str) -> Result<Option<(LockId, LockRow)>, Stop> {
-    match context.read().row(at::LockName { name })? {
-        Some(LockNameRow { lock }) => Ok(Some((lock, must_lock(context, lock)?))),
-        None => Ok(None),
-    }
-}
-
-fn must_lock<V: View>(context: &Context<'_, V>, lock: LockId) -> Result<LockRow, Stop> {
-    Ok(context.read().must(at::Lock { lock })?)
-}
-
-/// The lock that a path names, its row and its holder: the caller, or else root, with this token.
+/// The lock that a path names, its row and the holder with this token, who must be the caller unless that is an admin.
 fn own<V: View>(
     context: &Context<'_, V>,
     name: &str,
     token: FencingToken,
 ) -> Result<(LockId, LockRow, HolderRow), Stop> {
-    let Some((id, row)) = find(context, name)? else {
+    let (read, now_ms) = (context.read(), context.now_ms());
+    let Some((id, row)) = find(&read, name)? else {
         return Err(Refusal::NoLock { lock: name.to_owned() }.into());
     };
-    let live = row.holder.clone().filter(|holder| holder.expires_ms > context.now_ms());
-    if live
-        .as_ref()
-        .is_some_and(|holder| !context.who.is_admin() && holder.caller != context.who.id)
-    {
+    // First, because the lock may be another's by now.
+    breaking::check_not_broken(&row, token)?;
+    let named = holder_with(&read, id, &row, token, now_ms)?;
+    let exclusive = row.holder.as_ref().filter(|holder| holder.expires_ms > now_ms);
+    let theirs = exclusive.or(named.as_ref());
+    if theirs.is_some_and(|holder| !context.who.is_admin() && holder.caller != context.who.id) {
         return Err(Refusal::LockOfAnother { lock: name.to_owned() }.into());
     }
     context.check_conditions(Some(row.rev))?;
-    match live.filter(|holder| holder.token == token) {
+    match named {
         Some(holder) => Ok((id, row, holder)),
         None => Err(lost(name, token)),
     }
-}
-
-/// A lock that was never used, or is forgotten.
-fn create<V: View>(context: &mut Context<'_, V>, name: String) -> Result<(LockId, LockRow), Stop> {
-    let timers = context.timers()?;
-    if timers.locks >= LOCKS_MAX {
-        return Err(Refusal::TooManyLocks { locks_max: LOCKS_MAX }.into());
-    }
-    let locks = timers.locks + 1;
-    context.put(at::Timers {}, &TimersRow { locks, ..timers });
-    let id = LockId(context.rev.0);
-    context.put(at::LockName { name: &name }, &LockNameRow { lock: id });
-    let row = LockRow {
-        name,
-        rev: context.rev,
-        last_token: FencingToken(0),
-        holder: None,
-        waiters: 0,
-        served: Revision(0),
-        timer_ms: 0,
-    };
-    Ok((id, row))
-}
-
-/// Brings about what has happened by now: a holder whose time is over has lost the lock, and it is
-/// whoever's turn it is.
-fn settle<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
-    if row
-        .holder
-        .as_ref()
-        .is_some_and(|holder| holder.expires_ms <= context.now_ms())
-    {
-        end(context, id, row)?;
-    }
-    Ok(())
-}
-
-/// The holder has it no longer; the first who still waits has it now.
-fn end<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
-    row.holder = None;
-    context.wake(Topic::Lock(id));
-    while row.waiters > 0 && row.holder.is_none() {
-        let first = waiting::waiters(context, id, row, 1)?.pop();
-        let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("who waits for the lock {id} is missing")))?;
-        row.served = since;
-        // Who was deleted meanwhile would hold it for a ttl, and nobody but root could give it back.
-        let lives = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
-        if waiter.deadline_ms <= context.now_ms() || !lives {
-            waiting::leave(context, id, row, since, &waiter)?;
-            continue;
-        }
-        waiting::take_out(context, id, row, since, &waiter);
-        let holder = HolderRow {
-            owner: waiter.owner.clone(),
-            caller: waiter.caller,
-            token: token(context),
-            since,
-            waiter: waiter.waiter,
-            ttl_ms: waiter.ttl_ms,
-            expires_ms: context.now_ms().saturating_add(waiter.ttl_ms),
-            data: waiter.data.clone(),
-        };
-        let decided = Decided::LockGranted {
-            token: holder.token,
-            expires_ms: holder.expires_ms,
-        };
-        waiting::decide(context, id, since, &waiter, decided)?;
-        grant(row, holder);
-    }
-    Ok(())
-}
-
-/// Of a grant in this entry.
-fn token<V: View>(context: &Context<'_, V>) -> FencingToken {
-    let rev = match is_planted(Bug::TokenResetOnRestart) {
-        // Grows with the time and, within a millisecond, with the revision.
-        true => Revision((context.wall_ms << 20) + (context.rev.0 & 0xf_ffff)),
-        false => context.rev,
-    };
-    FencingToken::new(rev)
-}
-
-fn grant(row: &mut LockRow, holder: HolderRow) {
-    assert!(
-        holder.token > row.last_token || is_planted(Bug::TokenResetOnRestart),
-        "tokens only grow"
-    );
-    row.last_token = holder.token;
-    row.holder = Some(holder);
-}
-
-/// Writes the lock, and its place in the queue of expiry if that has changed.
-fn save<V: View>(context: &mut Context<'_, V>, id: LockId, mut row: LockRow) -> Result<(), Stop> {
-    let before: Option<LockRow> = context.read().row(at::Lock { lock: id })?;
-    let timer_ms = match &row.holder {
-        Some(holder) => holder.expires_ms,
-        None => context.now_ms().saturating_add(LOCK_KEPT_MS),
-    };
-    if before.as_ref().is_none_or(|before| before.timer_ms != timer_ms) {
-        if let Some(before) = before {
-            timers::unset(context, before.timer_ms, Expiring::Lock(id));
-        }
-        timers::set(context, timer_ms, Expiring::Lock(id))?;
-        row.timer_ms = timer_ms;
-    }
-    row.rev = context.rev;
-    context.put(at::Lock { lock: id }, &row);
-    context.touch(Touched::Lock { lock: id });
-    Ok(())
 }
 
 fn held<V: View>(context: &Context<'_, V>, holder: &HolderRow) -> LockHeld {
@@ -432,10 +378,8 @@ fn lost(name: &str, token: FencingToken) -> Stop {
 /// much: the lock may have been given back since, by the node at which nobody waited any more, and its holder
 /// would believe that he has it.
 fn left_of<V: View + ?Sized>(read: &Reader<'_, V>, name: &str, token: FencingToken, now_ms: u64) -> Result<u64, Fatal> {
-    let Some(LockNameRow { lock }) = read.row(at::LockName { name })? else {
+    let Some((id, row)) = find(read, name)? else {
         return Ok(0);
     };
-    let row: LockRow = read.must(at::Lock { lock })?;
-    let holder = row.holder.filter(|holder| holder.token == token);
-    Ok(holder.map_or(0, |holder| holder.expires_ms.saturating_sub(now_ms)))
+    Ok(holder_with(read, id, &row, token, now_ms)?.map_or(0, |holder| holder.expires_ms - now_ms))
 }

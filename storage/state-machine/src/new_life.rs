@@ -7,26 +7,31 @@
 //! - Sessions and tokens for new passwords end: they may have been ended, or used, after the backup.
 //! - Devices go, as their sessions do. So nothing is sent again, and a copy for a trial notifies nobody.
 //! - Locks end, and whoever waited for one was refused.
+//! - Elections and services begin empty: what lives comes back with its next heartbeat. Records keep the rest of their ttl.
 //! - Idempotency keys stay: a write from before the backup is not done twice.
 
 use crate::apply::dedup;
+use crate::consumers;
 use crate::ids::{Epoch, Revision, RoomId, SpaceId, UserId};
-use crate::keys::{Group, Place, at};
+use crate::keys::{Expiring, Group, Place, at};
 use crate::read::Reader;
+use crate::records::RecordTimerRow;
 use crate::refusal::Refusal;
 use crate::rejection::Fatal;
-use crate::rows::{Decided, JournalStartRow, LockRow, Row, SystemRow, WaiterRow};
+use crate::rows::{Decided, ExpiryRow, JournalStartRow, LockRow, Row, SystemRow, TimersRow, WaiterRow};
 use crate::version::JOURNAL;
-use crate::view::{Change, Overlay, View};
+use crate::view::{Change, Overlay, View, successor};
 
-/// Those who wait for locks are dealt with in batches of this size, so that memory stays bounded.
-const WAITERS_AT_ONCE: usize = 1000;
+/// Those who wait for locks, and records with a ttl, are dealt with in batches of this size, so that memory stays bounded.
+const ROWS_AT_ONCE: usize = 1000;
 
 /// Makes the changes batch by batch. After an interruption another one may go on with what is there.
 #[derive(Debug)]
 pub struct NewLife {
     space: SpaceId,
     begins_us: u64,
+    /// Where the next records with a ttl begin. None: the queue of expiry is still the old one.
+    records_from: Option<Vec<u8>>,
     is_done: bool,
 }
 
@@ -36,6 +41,7 @@ impl NewLife {
         Self {
             space: SpaceId::MAIN,
             begins_us,
+            records_from: None,
             is_done: false,
         }
     }
@@ -46,7 +52,7 @@ impl NewLife {
             return Ok(None);
         }
         let mut state = Overlay::new(view);
-        if !self.refuse_waiters(&mut state)? {
+        if !self.refuse_waiters(&mut state)? && !self.queue_records(&mut state)? {
             self.begin(&mut state)?;
             self.is_done = true;
         }
@@ -57,7 +63,7 @@ impl NewLife {
     fn refuse_waiters(&self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
         let range = Group::all::<at::Waiter>().range(space);
-        let waiters = state.scan(&range.start, &range.end, false, WAITERS_AT_ONCE)?;
+        let waiters = state.scan(&range.start, &range.end, false, ROWS_AT_ONCE)?;
         let version = Reader { view: &*state, space }.version()?;
         for (place, value) in &waiters {
             let at::Waiter { lock, since } = Place::decode(place)?;
@@ -71,6 +77,25 @@ impl NewLife {
             state.delete(place.clone());
         }
         Ok(!waiters.is_empty())
+    }
+
+    /// Makes a queue of expiry that has only the records. False: it is complete.
+    fn queue_records(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
+        let space = self.space;
+        let range = Group::all::<at::RecordTimer>().range(space);
+        if self.records_from.is_none() {
+            let old = Group::all::<at::Expiry>().range(space);
+            state.delete_range(old.start, old.end);
+        }
+        let from = self.records_from.get_or_insert(range.start);
+        let timers = state.scan(from, &range.end, false, ROWS_AT_ONCE)?;
+        for (place, value) in &timers {
+            let what = Expiring::Record(at::RecordTimer::decode(place)?.rev);
+            let at_ms = RecordTimerRow::from_bytes(value)?.expires_ms;
+            state.put(at::Expiry { at_ms, what }.encode(space), ExpiryRow {}.to_bytes());
+            *from = successor(place);
+        }
+        Ok(!timers.is_empty())
     }
 
     fn begin(&self, state: &mut Overlay<&dyn View>) -> Result<(), Fatal> {
@@ -87,19 +112,39 @@ impl NewLife {
             Group::all::<at::Lock>(),
             Group::all::<at::LockName>(),
             Group::all::<at::HomeWaiter>(),
-            Group::all::<at::Expiry>(),
+            Group::all::<at::Sharer>(),
+            Group::all::<at::SharerSince>(),
+            Group::all::<at::Elections>(),
+            Group::all::<at::Election>(),
+            Group::all::<at::Candidate>(),
+            Group::all::<at::Services>(),
+            Group::all::<at::Service>(),
+            Group::all::<at::Instance>(),
+            Group::all::<at::InstanceTimer>(),
             // Nobody has a position from which he could read these.
             Group::all::<at::Journal>(),
             Group::all::<at::Audit>(),
             Group::all::<at::Own>(),
+            Group::all::<at::Named>(),
         ];
         for group in gone {
             let range = group.range(space);
             state.delete_range(range.start, range.end);
         }
-        state.delete(at::Timers {}.encode(space));
+        let queue = Group::all::<at::Expiry>().range(space);
+        match state.scan(&queue.start, &queue.end, false, 1)?.pop() {
+            Some((first, _)) => {
+                let timers = TimersRow {
+                    next_ms: Some(at::Expiry::decode(&first)?.at_ms),
+                    ..TimersRow::default()
+                };
+                state.put(at::Timers {}.encode(space), timers.to_bytes());
+            }
+            None => state.delete(at::Timers {}.encode(space)),
+        }
         // Nodes that write the audit down say so again.
         state.delete(at::Auditors {}.encode(space));
+        consumers::begin_new_life(state, space)?;
 
         // Also with a clock that is wrong, nothing goes back.
         let seconds = u32::try_from(self.begins_us / 1_000_000).unwrap_or(u32::MAX);

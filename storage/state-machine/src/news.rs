@@ -356,7 +356,7 @@ fn steps<V: View + ?Sized>(
 }
 
 /// How many events it may be.
-fn units(touched: &Touched) -> u32 {
+pub(crate) fn units(touched: &Touched) -> u32 {
     match touched {
         Touched::Messages { first, last, .. } => u32::try_from(last.0 - first.0 + 1).expect("a batch is bounded"),
         // The others hear of it, and he does.

@@ -67,6 +67,18 @@ impl Who {
     pub(crate) fn is_admin(&self) -> bool {
         self.is_root() || self.role == UserRole::Admin
     }
+
+    /// Root, admins and services.
+    pub(crate) fn may_use_bus(&self) -> bool {
+        self.is_admin() || self.role == UserRole::Service
+    }
+
+    pub(crate) fn check_bus(&self) -> Result<(), Stop> {
+        match self.may_use_bus() {
+            true => Ok(()),
+            false => Err(Refusal::NoService.into()),
+        }
+    }
 }
 
 impl<V: View + ?Sized> Reader<'_, V> {

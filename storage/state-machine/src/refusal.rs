@@ -5,9 +5,11 @@ mod format_1;
 
 use bincode::{Decode, Encode};
 
+use crate::consumers::QueueRefusal;
 use crate::files::FileId;
 use crate::ids::{FencingToken, Position, Revision, Seq};
 use crate::rejection::{Code, Rejection};
+use crate::txn::operation_name;
 
 /// Tags are never reused, and the fields of a kind never change: a new kind goes to the end.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -306,6 +308,44 @@ pub enum Refusal {
     },
     /// The mark of notifications is not where the claim begins.
     NotClaimed,
+    /// The caller may not use the bus.
+    NoService,
+    NoRecord {
+        collection: String,
+        key: String,
+    },
+    NoInstance {
+        service: String,
+        instance: String,
+    },
+    TooManyInstances {
+        instances_max: u32,
+        all_max: u32,
+    },
+    NoCandidate {
+        election: String,
+        id: String,
+    },
+    CandidateOfAnother {
+        election: String,
+        id: String,
+    },
+    TooManyCandidates {
+        candidates_max: u32,
+        all_max: u32,
+    },
+    LockBroken {
+        lock: String,
+        by: String,
+        reason: String,
+    },
+    /// An operation of a transaction was refused.
+    InOperation {
+        succeeded: bool,
+        index: u32,
+        refusal: Box<Refusal>,
+    },
+    Queue(QueueRefusal),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -377,6 +417,9 @@ impl Refusal {
             | Refusal::NoReport { .. }
             | Refusal::NotInvited { .. }
             | Refusal::NoIdentity { .. }
+            | Refusal::NoRecord { .. }
+            | Refusal::NoInstance { .. }
+            | Refusal::NoCandidate { .. }
             | Refusal::GoneSince { .. } => Code::NotFound,
             Refusal::KeyUsed => Code::IdempotencyMismatch,
             Refusal::NotAMember { .. } => Code::NotAMember,
@@ -387,6 +430,8 @@ impl Refusal {
             | Refusal::NoFeedOfRoot
             | Refusal::Blocked { .. }
             | Refusal::FileOfOthers { .. }
+            | Refusal::NoService
+            | Refusal::CandidateOfAnother { .. }
             | Refusal::LockOfAnother { .. } => Code::Forbidden,
             Refusal::UserExists { .. } | Refusal::RoomExists { .. } => Code::AlreadyExists,
             Refusal::InTooManyRooms { .. }
@@ -434,8 +479,13 @@ impl Refusal {
             | Refusal::NoMessageYet { .. }
             | Refusal::ClientIdUsed { .. } => Code::Invalid,
             Refusal::LockHeld { .. } => Code::LockHeld,
-            Refusal::LockLost { .. } => Code::LockLost,
-            Refusal::TooManyWaiters { .. } | Refusal::TooManyLocks { .. } => Code::RateLimited,
+            Refusal::LockLost { .. } | Refusal::LockBroken { .. } => Code::LockLost,
+            Refusal::TooManyWaiters { .. }
+            | Refusal::TooManyLocks { .. }
+            | Refusal::TooManyInstances { .. }
+            | Refusal::TooManyCandidates { .. } => Code::RateLimited,
+            Refusal::InOperation { refusal, .. } => refusal.code(),
+            Refusal::Queue(refusal) => refusal.code(),
             Refusal::IfMatch { .. } | Refusal::IfMatchAny { .. } | Refusal::IfNoneMatch { .. } => {
                 Code::PreconditionFailed
             }
@@ -541,6 +591,33 @@ impl Refusal {
                 format!("a user has at most {identities_max} identities")
             }
             Refusal::NoSuchSession { session } => format!("there is no session {session}"),
+            Refusal::NoService => "only admins, root and users with the role \"service\" may do this".to_owned(),
+            Refusal::NoRecord { collection, key } => format!("the collection \"{collection}\" has no record {key:?}"),
+            Refusal::NoInstance { service, instance } => {
+                format!("the service \"{service}\" has no instance \"{instance}\"")
+            }
+            Refusal::TooManyInstances { instances_max, all_max } => {
+                format!("a service has at most {instances_max} instances, and all services together {all_max}")
+            }
+            Refusal::NoCandidate { election, id } => format!("the election \"{election}\" has no candidate \"{id}\""),
+            Refusal::CandidateOfAnother { election, id } => {
+                format!("the candidate \"{id}\" of the election \"{election}\" is another user's")
+            }
+            Refusal::TooManyCandidates {
+                candidates_max,
+                all_max,
+            } => {
+                format!("an election has at most {candidates_max} candidates, and all elections together {all_max}")
+            }
+            Refusal::LockBroken { lock, by, reason } => format!("the lock \"{lock}\" was broken by \"{by}\": {reason}"),
+            Refusal::InOperation {
+                succeeded,
+                index,
+                refusal,
+            } => {
+                format!("{}: {}", operation_name(*succeeded, *index as usize), refusal.text())
+            }
+            Refusal::Queue(refusal) => refusal.text(),
             older => format_1::text(older),
         }
     }

@@ -23,7 +23,7 @@ use crate::rows::{Decided, GoneRoomRow, MemberRow, RoomNameRow, RoomRow, RoomTai
 use crate::users::{patch, patch_attributes};
 use crate::version::{FEEDS, MODERATION, VERSION_FIRST};
 use crate::view::View;
-use crate::{blocks, direct, fields, files, invitations, members, names, retention};
+use crate::{blocks, changes, direct, fields, files, invitations, members, names, retention};
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateRoom {
@@ -459,6 +459,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
     context.delete(at::RoomTail { room });
     context.delete(at::Room { room });
     context.delete(at::RoomName { name });
+    changes::name_deleted_room(context, name);
     context.tell(room, EventBody::RoomDeleted);
     Ok(Done::new(Deleted))
 }

@@ -12,13 +12,16 @@ use bincode::{Decode, Encode};
 pub(crate) use self::borrowed::MessageRowRef;
 use crate::codec::{self, DecodeError, Kind, Since};
 use crate::command::Home;
+use crate::consumers::Requeued;
 use crate::entity::{Join, Member, Message, Retention, Role, Room, RoomKind, User, UserRole};
 use crate::event::EventBody;
 use crate::files::FileId;
 use crate::ids::{Epoch, FencingToken, LockId, Position, Revision, RoomId, RunId, Seq, TokenHash, UserId, WaiterId};
 use crate::journal::Touched;
+use crate::locks::{Break, Sharers};
 use crate::refusal::Refusal;
 use crate::rejection::Rejection;
+use crate::ttl::Ttl;
 use crate::version::REFUSALS_BY_KIND;
 
 /// A stored value.
@@ -410,6 +413,23 @@ pub(crate) enum Decided {
     FileAdded {
         id: FileId,
     },
+    RecordPut {
+        rev: Revision,
+        ttl: Option<Ttl>,
+    },
+    InstancePut {
+        rev: Revision,
+    },
+    ShareRenewed {
+        owner: String,
+    },
+    Transacted {
+        succeeded: bool,
+        /// One for each operation.
+        kept: Vec<Decided>,
+        rev: Revision,
+    },
+    Requeued(Requeued),
 }
 
 impl Decided {
@@ -485,9 +505,12 @@ pub(crate) struct LockRow {
     pub(crate) served: Revision,
     /// Its place in the queue of expiry: when the holder's time is over, or the free lock is forgotten.
     pub(crate) timer_ms: u64,
+    /// None while there is a holder.
+    pub(crate) sharers: Since<4, Sharers>,
+    pub(crate) broken: Since<4, Option<Break>>,
 }
 
-/// Part of a lock's row.
+/// Part of a lock's row, or of a sharer's.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct HolderRow {
     pub(crate) owner: String,
@@ -523,6 +546,8 @@ pub(crate) struct WaiterRow {
     pub(crate) data: Option<String>,
     /// Under which idempotency key of the caller he asked: the record says that he waits.
     pub(crate) key: Option<String>,
+    /// The wait is for a share of the lock.
+    pub(crate) shares: Since<4, bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]

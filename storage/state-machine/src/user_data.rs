@@ -54,7 +54,7 @@ pub fn check_value(value: &str) -> Result<(), Rejection> {
     canonical(value).map(drop)
 }
 
-fn canonical(value: &str) -> Result<String, Rejection> {
+pub(crate) fn canonical(value: &str) -> Result<String, Rejection> {
     let value = attributes::canonical_value(value)
         .map_err(|reason| Rejection::new(Code::BadRequest, format!("value: {reason}")))?;
     if value.len() > VALUE_BYTES_MAX {

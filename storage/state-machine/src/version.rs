@@ -10,7 +10,7 @@
 //! | 1 | everything that is not listed below |
 //! | 2 | a member of the Raft cluster may take the place of another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
-//! | 4 | the journal; idempotency records keep why something was refused, not the words; a message's thread, a muted membership; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; data that users keep for themselves; admins, who sign others in and let them set new passwords; other names, avatars; what feeds tell of one user alone; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; `https://` in client URLs |
+//! | 4 | the journal; idempotency records keep why something was refused, not the words; a message's thread, a muted membership; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; data that users keep for themselves; admins, who sign others in and let them set new passwords; other names, avatars; what feeds tell of one user alone; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
 //!
 //! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and ask for the version:
 //! - a command: in its [`Traits`];
@@ -79,6 +79,9 @@ pub(crate) const RECEIPTS: u32 = 4;
 
 /// From this version on there are bans, invitations, blocked users, retention, reports.
 pub(crate) const MODERATION: u32 = 4;
+
+/// From this version on there is the bus: records, transactions, services, elections, shared locks, groups and hooks.
+pub const BUS: u32 = 4;
 
 /// From this version on there is an audit.
 pub const AUDIT: u32 = 4;

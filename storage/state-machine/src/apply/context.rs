@@ -22,7 +22,7 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) state: &'a mut Overlay<V>,
     pub(crate) space: SpaceId,
     pub(crate) who: Who,
-    /// The revision that this command's change will have, if it changes anything.
+    /// The revision that this command's change will have, if it changes anything. See [`Self::next_revision`].
     pub(crate) rev: Revision,
     /// For showing.
     pub(crate) wall_ms: u64,
@@ -31,9 +31,32 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) version: u32,
     /// The caller's idempotency key, for what is decided later than the command.
     pub(crate) key: Option<String>,
+    /// As in the envelope, for the audit.
+    pub(crate) request_id: String,
     conditions: Conditions,
+    /// Something has changed in `rev`.
     changed: bool,
+    /// Something has changed in an earlier revision of this command.
+    changed_before: bool,
+    keeps_clock: bool,
     told: Told,
+}
+
+/// What the envelope says besides its command.
+pub(crate) struct Asking {
+    pub(crate) who: Who,
+    pub(crate) conditions: Conditions,
+    pub(crate) key: Option<String>,
+    pub(crate) request_id: String,
+}
+
+/// What a command that was not refused leaves to apply.
+pub(crate) struct Finished {
+    pub(crate) system: SystemRow,
+    pub(crate) changed: bool,
+    /// See [`Context::keep_clock`].
+    pub(crate) keeps_clock: bool,
+    pub(crate) told: Told,
 }
 
 /// Where the store stands when the command runs.
@@ -50,7 +73,7 @@ pub(crate) struct Now {
 pub(crate) struct Told {
     pub(crate) events: Vec<Event>,
     pub(crate) topics: Vec<Topic>,
-    pub(crate) touched: Vec<Touched>,
+    pub(crate) touched: Vec<(Revision, Touched)>,
 }
 
 /// What a command that was not refused came to.
@@ -80,14 +103,13 @@ pub(crate) struct Ran {
 }
 
 impl<'a, V: View> Context<'a, V> {
-    pub(crate) fn new(
-        state: &'a mut Overlay<V>,
-        space: SpaceId,
-        who: Who,
-        conditions: Conditions,
-        key: Option<String>,
-        now: Now,
-    ) -> Self {
+    pub(crate) fn new(state: &'a mut Overlay<V>, space: SpaceId, asking: Asking, now: Now) -> Self {
+        let Asking {
+            who,
+            conditions,
+            key,
+            request_id,
+        } = asking;
         let Now {
             rev,
             system,
@@ -103,8 +125,11 @@ impl<'a, V: View> Context<'a, V> {
             system,
             version,
             key,
+            request_id,
             conditions,
             changed: false,
+            changed_before: false,
+            keeps_clock: false,
             told: Told::default(),
         }
     }
@@ -119,12 +144,43 @@ impl<'a, V: View> Context<'a, V> {
         command.apply(self, keep)
     }
 
-    /// The counters after the command, whether it changed anything, and what it tells the watchers.
-    pub(crate) fn finish(mut self) -> (SystemRow, bool, Told) {
+    /// Of a command that was not refused.
+    pub(crate) fn finish(mut self) -> Finished {
+        self.next_revision();
+        Finished {
+            system: self.system,
+            changed: self.changed_before,
+            keeps_clock: self.keeps_clock,
+            told: self.told,
+        }
+    }
+
+    /// Ends the present revision: what follows is another change. Nothing, if the present one has changed nothing yet, so
+    /// revisions have no gaps.
+    pub(crate) fn next_revision(&mut self) {
+        let Told { events, touched, .. } = &self.told;
+        let last_named = events
+            .last()
+            .map(|event| event.rev)
+            .max(touched.last().map(|(rev, _)| *rev));
+        let named = last_named == Some(self.rev);
+        assert_eq!(self.changed, named, "the journal names every change, and nothing else");
         if self.changed {
             self.system.revision = self.rev;
+            self.rev = Revision(self.rev.0 + 1);
+            (self.changed, self.changed_before) = (false, true);
         }
-        (self.system, self.changed, self.told)
+    }
+
+    /// Stores the replicated clock even if nothing changes. A command that counts a time from now without a revision needs
+    /// it: a new leader goes on from the stored clock, and would set it back.
+    pub(crate) fn keep_clock(&mut self) {
+        self.keeps_clock = true;
+    }
+
+    /// The conditions have been checked, and do not apply to what follows.
+    pub(crate) fn drop_conditions(&mut self) {
+        self.conditions = Conditions::default();
     }
 
     /// A field that came with a cluster version: empty before it.
@@ -169,6 +225,11 @@ impl<'a, V: View> Context<'a, V> {
 
     pub(crate) fn delete<'k>(&mut self, key: impl Place<'k>) {
         self.changed = true;
+        self.delete_unseen(key);
+    }
+
+    /// See [`Self::put_unseen`].
+    pub(crate) fn delete_unseen<'k>(&mut self, key: impl Place<'k>) {
         self.state.delete(key.encode(self.space));
     }
 
@@ -205,8 +266,8 @@ impl<'a, V: View> Context<'a, V> {
     /// Names in the journal what is not told to the watchers of a room.
     pub(crate) fn touch(&mut self, what: Touched) {
         // A sweep may come to the same lock again and again.
-        if self.told.touched.last() != Some(&what) {
-            self.told.touched.push(what);
+        if self.told.touched.last() != Some(&(self.rev, what)) {
+            self.told.touched.push((self.rev, what));
         }
     }
 
@@ -225,12 +286,15 @@ impl<'a, V: View> Context<'a, V> {
     }
 
     /// Tells the watchers, and writes the event to the room's feed for those who come later. One
-    /// command tells one thing about a room, and no command tells a room's feed something and sends
+    /// revision tells one thing about a room, and no revision tells a room's feed something and sends
     /// messages to it too: a position inside a revision counts either feed events or messages.
     pub(crate) fn tell_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
         debug_assert!(
-            self.told.events.last().is_none_or(|event| event.room != room),
-            "one event a room and command"
+            self.told
+                .events
+                .last()
+                .is_none_or(|event| (event.room, event.rev) != (room, self.rev)),
+            "one event a room and revision"
         );
         self.put(
             at::Feed {

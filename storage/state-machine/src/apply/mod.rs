@@ -5,10 +5,11 @@
 //!
 //! Three rules hold for every command:
 //! - What changes something takes the next revision, once, however much it changes. Only receipts that follow each other in
-//!   an entry of the log share one: there are many, and nobody asks for the state between them.
+//!   an entry of the log share one: there are many, and nobody asks for the state between them. A command takes more than
+//!   one only where each part needs its own: the operations of a transaction, grants of one lock, and what a sweep ends.
 //! - What changes nothing (a refusal, a replay, a member who joins again, a patch that says what is
 //!   already so) takes no revision and writes nothing. Under an idempotency key, what was decided
-//!   is written down all the same.
+//!   is written down all the same. A heartbeat takes no revision either, but writes its time and the clock.
 //! - A refusal tells the first thing that is wrong, in the contract's order: 400, 401, replay,
 //!   404, 403, 412, 409, 422.
 
@@ -21,11 +22,11 @@ mod rules;
 pub(crate) mod timers;
 
 pub(crate) use access::InRoom;
+use context::{Asking, Now, Told};
 pub(crate) use context::{Context, Done, Ran};
-use context::{Now, Told};
 pub use outcome::{
-    Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Response, SendAnswer, Sent,
-    SentBatch, SessionCreated, Swept, VersionRaised,
+    Acquired, Changed, Deleted, DirectRoom, Joined, LockHeld, LockWaiting, Outcome, Renewed, Response, SendAnswer,
+    Sent, SentBatch, SessionCreated, ShareRenewed, Swept, VersionRaised,
 };
 pub use rules::{Act, Traits};
 pub(crate) use rules::{Again, Replay, Rules};
@@ -91,8 +92,14 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         },
     };
 
-    let audit = match version >= AUDIT {
-        true => audit::Pending::of(&Reader { view: &*state, space }, &who, &envelope)?,
+    // A transaction writes a record for each of its operations.
+    let audit = match version >= AUDIT && !matches!(envelope.command, Command::Transact(_)) {
+        true => audit::Pending::of(
+            &Reader { view: &*state, space },
+            &who,
+            &envelope.request_id,
+            &envelope.command,
+        )?,
         false => None,
     };
     let is_receipt = matches!(envelope.command, Command::PutReceipts(_));
@@ -105,23 +112,27 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         version,
         wall_ms: meta.wall_ms,
     };
-    let mut context = Context::new(state, space, who, envelope.conditions, key, now);
+    let asking = Asking {
+        who,
+        conditions: envelope.conditions,
+        key,
+        request_id: envelope.request_id,
+    };
+    let mut context = Context::new(state, space, asking, now);
     let mut result = settle(context.run(envelope.command, ticket.is_some()))?;
-    let (after, changed, told) = context.finish();
-    let (changed, told) = match &result {
+    let (changed, keeps_clock, told) = match &result {
         Ok(_) => {
-            let named = !told.events.is_empty() || !told.touched.is_empty();
-            assert_eq!(changed, named, "the journal names every change, and nothing else");
+            let finished = context.finish();
             state.release(savepoint);
-            system = after;
-            if changed && is_receipt {
+            system = finished.system;
+            if finished.changed && is_receipt {
                 state.share(system.revision);
             }
-            (changed, told)
+            (finished.changed, finished.keeps_clock, finished.told)
         }
         Err(_) => {
             state.rollback(savepoint);
-            (false, Told::default())
+            (false, false, Told::default())
         }
     };
 
@@ -143,7 +154,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         };
         dedup::remember(state, space, &mut system, ticket, decided)?;
     }
-    if changed || keyed {
+    if changed || keyed || keeps_clock {
         if version >= MODERATION {
             retention::note_hour(state, space, was_ms, system.elapsed_ms, was_at);
         }

@@ -3,12 +3,18 @@
 use bincode::{Decode, Encode};
 
 use crate::codec::{self, DecodeError, Kind};
+use crate::consumers::{QueueInfo, Requeued, Taken};
+use crate::elections::Election;
 use crate::entity::{Member, Message, Room, User};
 use crate::event::{Event, Topic};
 use crate::files::File;
 use crate::ids::{Epoch, FencingToken, LockId, Revision, Seq};
+use crate::incoming::Incoming;
 use crate::journal::Touched;
+use crate::records::Record;
 use crate::rejection::Rejection;
+use crate::services::Instance;
+use crate::txn::Transacted;
 
 /// What one command came to. Travels back to the node that was asked.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,8 +27,8 @@ pub struct Outcome {
     pub revision: Revision,
     /// For the watchers on this node. Not sent to other nodes: each node has its own.
     pub events: Vec<Event>,
-    /// What else the change touched, for the journal. Not sent.
-    pub touched: Vec<Touched>,
+    /// What else each change touched, for the journal. Not sent.
+    pub touched: Vec<(Revision, Touched)>,
     /// What else watchers wait for. Not sent either.
     pub topics: Vec<Topic>,
 }
@@ -73,6 +79,15 @@ responses! {
     Changed(Changed),
     Direct(DirectRoom),
     File(File),
+    Record(Record),
+    Instance(Instance),
+    Election(Election),
+    Transacted(Transacted),
+    ShareRenewed(ShareRenewed),
+    Queue(Box<QueueInfo>),
+    Taken(Taken),
+    Requeued(Requeued),
+    Incoming(Incoming),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -136,6 +151,12 @@ pub struct LockHeld {
     pub expires_in_ms: u64,
 }
 
+/// The same after a renewal, of a lock that is shared.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ShareRenewed {
+    pub held: LockHeld,
+}
+
 /// Watch [`Topic::Lock`] and ask [`crate::GetWait`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LockWaiting {
@@ -190,6 +211,11 @@ either! {
 either! {
     /// Of a request for a lock.
     Acquired { Held(LockHeld), Waiting(LockWaiting) }
+}
+
+either! {
+    /// Of a renewal.
+    Renewed { Exclusive(LockHeld), Shared(ShareRenewed) }
 }
 
 /// All of an outcome but its events.

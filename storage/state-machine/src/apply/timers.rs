@@ -1,4 +1,4 @@
-//! What expires by the replicated clock, besides idempotency keys: one queue for locks, waiters and sessions.
+//! What expires by the replicated clock, besides idempotency keys: one queue for all that [`Expiring`] lists.
 //!
 //! Whether something has expired is always decided by comparing its time with the entry's clock. The
 //! sweep only brings about what follows: whose turn it is, which streams end, what takes no room any more.
@@ -15,15 +15,34 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{ExpiryRow, TimersRow};
 use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::View;
-use crate::{locks, sessions};
+use crate::{elections, locks, records, services, sessions};
 
 /// Puts something in the queue.
 pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Stop> {
     context.put(at::Expiry { at_ms, what }, &ExpiryRow {});
+    look_at(context, at_ms)
+}
+
+/// Moves something in the queue, for a heartbeat: it takes no revision.
+pub(crate) fn postpone<V: View>(
+    context: &mut Context<'_, V>,
+    from_ms: u64,
+    at_ms: u64,
+    what: Expiring,
+) -> Result<(), Stop> {
+    context.delete_unseen(at::Expiry { at_ms: from_ms, what });
+    context.put_unseen(at::Expiry { at_ms, what }, &ExpiryRow {});
+    context.keep_clock();
+    // With a shorter ttl it is due earlier.
+    look_at(context, at_ms)
+}
+
+/// The next sweep is due no later than this.
+fn look_at<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop> {
     let timers = context.timers()?;
     if timers.next_ms.is_none_or(|next| at_ms < next) {
         let next_ms = Some(at_ms);
-        context.put(at::Timers {}, &TimersRow { next_ms, ..timers });
+        context.put_unseen(at::Timers {}, &TimersRow { next_ms, ..timers });
     }
     Ok(())
 }
@@ -33,7 +52,7 @@ pub(crate) fn unset<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Exp
     context.delete(at::Expiry { at_ms, what });
 }
 
-/// Sweeps what has expired: locks, waiters and sessions, a bounded number. For root: the leader. Whether something has
+/// Sweeps what has expired, a bounded number. For root: the leader. Whether something has
 /// expired does not depend on it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Tick;
@@ -72,6 +91,15 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
             Expiring::Lock(lock) => locks::expire(context, lock)?,
             Expiring::Waiter(lock, since) => locks::expire_waiter(context, lock, since)?,
             Expiring::Session(user, began) => sessions::expire(context, user, began)?,
+            Expiring::Sharer(lock, token) => locks::expire_sharer(context, lock, token)?,
+            Expiring::Record(rev) => records::expire(context, rev)?,
+            Expiring::Instance(rev) => services::expire(context, rev)?,
+            Expiring::Candidate(election, since) => {
+                // `If-Lock` names locks and elections alike, so a new leader's token must be no lock's token.
+                context.next_revision();
+                elections::expire(context, at::Candidate { election, since })?;
+                context.next_revision();
+            }
         }
     }
     // What was swept may have put something new into the queue, and waiters may have left it with a lock.

@@ -3,6 +3,7 @@
 use bincode::{Decode, Encode};
 
 use crate::command::{Command, Patch};
+use crate::consumers::QueueKind;
 use crate::entity::{Role, UserRole};
 use crate::identities::Identity;
 use crate::ids::{Revision, Seq, UserId};
@@ -68,6 +69,14 @@ deeds! {
     LeaveOut = "audit.left_out";
     ImportMessages = "message.import";
     TakeBackup = "backup.take";
+    BreakLock = "lock.break";
+    Transact = "txn.run";
+    PutGroup = "consumer.put";
+    DeleteGroup = "consumer.delete";
+    PutHook = "hook.put";
+    DeleteHook = "hook.delete";
+    AddIncoming = "incoming.add";
+    DeleteIncoming = "incoming.delete";
 }
 
 /// A particular of a deed. Tags are never reused.
@@ -90,6 +99,9 @@ pub enum About {
     Node(u64),
     /// The node whose place it takes.
     Replaces(u64),
+    Lock(String),
+    /// Of a consumer group or a hook.
+    Name(String),
 }
 
 /// What has changed, where its value is not told. Tags are never reused.
@@ -121,8 +133,9 @@ impl Field {
     }
 }
 
-/// None: the audit does not tell of it. That are messages (their room does), what people keep for themselves, locks, which
-/// change all the time, and what the nodes do by themselves. A new command has to say what it is.
+/// None: the audit does not tell of it. That are messages (their room does), what people keep for themselves, what
+/// changes all the time (locks, records, services, elections), and what the nodes do by themselves. A new command
+/// has to say what it is.
 pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
     let user = |user: &String| About::User(user.clone());
     let room = |room: &String| About::Room(room.clone());
@@ -212,6 +225,31 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
                 [room(&it.room)].into_iter().chain(sender).collect(),
             )
         }
+        Command::BreakLock(it) => (Deed::BreakLock, vec![About::Lock(it.lock.clone())]),
+        Command::PutGroup(it) => (Deed::PutGroup, named(&it.group, it.wanted.room.as_ref())),
+        Command::PutHook(it) => (Deed::PutHook, named(&it.hook, it.wanted.room.as_ref())),
+        Command::DeleteQueue(it) => {
+            let deed = either(it.queue.kind == QueueKind::Group, (Deed::DeleteGroup, Deed::DeleteHook));
+            (deed, named(&it.queue.name, None))
+        }
+        Command::AddIncoming(it) => (Deed::AddIncoming, named(&it.name, Some(&it.room))),
+        Command::DeleteIncoming(it) => (Deed::DeleteIncoming, named(&it.name, Some(&it.room))),
+        // Only for a refusal. Of a transaction that is done, each operation has its own record.
+        Command::Transact(it) => {
+            it.then.iter().chain(&it.otherwise).find_map(of_command)?;
+            (Deed::Transact, vec![])
+        }
+        Command::ShareLock(_)
+        | Command::PutRecord(_)
+        | Command::DeleteRecord(_)
+        | Command::PutInstance(_)
+        | Command::DeleteInstance(_)
+        | Command::PutCandidate(_)
+        | Command::DeleteCandidate(_)
+        | Command::TakeDeliveries(_)
+        | Command::SettleDeliveries(_)
+        | Command::Requeue(_)
+        | Command::PauseHook(_) => return None,
         Command::SendMessages(_) | Command::AddFile(_) | Command::React(_) => return None,
         Command::PutData(_)
         | Command::PutReceipts(_)
@@ -242,6 +280,11 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
 /// It says that somebody else wrote it, or at another time.
 fn is_imported(message: &NewMessage) -> bool {
     message.sender.is_some() || message.sent_at_ms.is_some()
+}
+
+fn named(name: &str, room: Option<&String>) -> Vec<About> {
+    let room = room.cloned().map(About::Room);
+    room.into_iter().chain([About::Name(name.to_owned())]).collect()
 }
 
 fn fields(changed: &[(Field, bool)]) -> Option<About> {

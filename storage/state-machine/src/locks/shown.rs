@@ -1,5 +1,6 @@
 //! Who holds locks and who waits. A holder whose time is over at the state's clock is none, swept or not.
 
+use super::{LockBroken, LockMode, SHARERS_SHOWN_MAX, sharing};
 use crate::entity::{Lock, LockHolder, LockWait, LockWaiter};
 use crate::ids::{LockId, Revision, SpaceId};
 use crate::keys::{Group, Place, at};
@@ -11,6 +12,65 @@ use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{HolderRow, LockNameRow, LockRow, Row, SystemRow};
 use crate::view::View;
+
+/// A lock with what [`Lock`] does not say: who shares it, and who broke it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FullLock {
+    pub lock: Lock,
+    /// In the order of their grants; at most [`SHARERS_SHOWN_MAX`] of them.
+    pub sharers: Vec<LockHolder>,
+    /// How many share it, shown or not.
+    pub sharer_count: u32,
+    /// One for each waiter in the lock's queue.
+    pub modes: Vec<LockMode>,
+    pub broken: Option<LockBroken>,
+}
+
+/// Watch [`crate::Topic::lock`] to wait for a change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetFullLock {
+    pub lock: String,
+}
+
+impl Ask for GetFullLock {
+    type Answer = FullLock;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("lock", &self.lock)
+    }
+
+    fn answer(&mut self, state: &State<'_>) -> Result<FullLock, Stop> {
+        named(state, &self.lock)
+    }
+}
+
+/// By name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListFullLocks {
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl Ask for ListFullLocks {
+    type Answer = Listed<FullLock>;
+
+    /// Each comes with all who share it and wait for it.
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, state: &State<'_>) -> Result<Listed<FullLock>, Stop> {
+        Ok(page(state, self.after.as_deref(), self.limit)?)
+    }
+}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetLock {
@@ -28,12 +88,8 @@ impl Ask for GetLock {
         names::check("lock", &self.lock)
     }
 
-    fn answer(&mut self, State { read, system, .. }: &State<'_>) -> Result<Lock, Stop> {
-        let Some(LockNameRow { lock }) = read.row(at::LockName { name: &self.lock })? else {
-            let lock = self.lock.clone();
-            return Err(Refusal::NoLock { lock }.into());
-        };
-        Ok(shown(read, system, lock)?)
+    fn answer(&mut self, state: &State<'_>) -> Result<Lock, Stop> {
+        Ok(named(state, &self.lock)?.lock)
     }
 }
 
@@ -56,19 +112,10 @@ impl Ask for ListLocks {
         check_limit(self.limit)
     }
 
-    fn answer(&mut self, State { read, system, .. }: &State<'_>) -> Result<Listed<Lock>, Stop> {
-        let after = self
-            .after
-            .as_deref()
-            .map(|name| at::LockName { name }.encode(read.space));
-        let lock = |_: &[u8], value: &[u8]| {
-            let LockNameRow { lock } = LockNameRow::from_bytes(value)?;
-            Ok(Some(shown(read, system, lock)?))
-        };
-        let locks = list(read, Group::all::<at::LockName>(), after, self.limit, lock, |last| {
-            last.lock.clone()
-        })?;
-        Ok(locks)
+    fn answer(&mut self, state: &State<'_>) -> Result<Listed<Lock>, Stop> {
+        let Listed { items, next } = page(state, self.after.as_deref(), self.limit)?;
+        let items = items.into_iter().map(|full| full.lock).collect();
+        Ok(Listed { items, next })
     }
 }
 
@@ -96,9 +143,11 @@ impl Ask for GetWait {
             return Ok(LockWait::Waiting);
         }
         let row: Option<LockRow> = read.row(at::Lock { lock })?;
-        let held = row
-            .and_then(|row| held(&row, system))
-            .filter(|holder| holder.since == since);
+        let holder = match row.and_then(|row| row.holder) {
+            Some(holder) => Some(holder),
+            None => sharing::asked_with(read, lock, since)?,
+        };
+        let held = holder.filter(|holder| holder.since == since && holder.expires_ms > system.elapsed_ms);
         Ok(match held {
             Some(holder) => LockWait::Granted {
                 token: holder.token,
@@ -122,33 +171,55 @@ pub fn homes<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<u64>, Fat
     Ok(homes)
 }
 
-fn held(row: &LockRow, system: &SystemRow) -> Option<HolderRow> {
-    row.holder
-        .clone()
-        .filter(|holder| holder.expires_ms > system.elapsed_ms)
+fn named(State { read, system, .. }: &State<'_>, name: &str) -> Result<FullLock, Stop> {
+    match read.row(at::LockName { name })? {
+        Some(LockNameRow { lock }) => Ok(shown(read, system, lock)?),
+        None => Err(Refusal::NoLock { lock: name.to_owned() }.into()),
+    }
 }
 
-fn shown<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId) -> Result<Lock, Fatal> {
+fn page(State { read, system, .. }: &State<'_>, after: Option<&str>, limit: u32) -> Result<Listed<FullLock>, Fatal> {
+    let after = after.map(|name| at::LockName { name }.encode(read.space));
+    let lock = |_: &[u8], value: &[u8]| {
+        let LockNameRow { lock } = LockNameRow::from_bytes(value)?;
+        Ok(Some(shown(read, system, lock)?))
+    };
+    let all = Group::all::<at::LockName>();
+    list(read, all, after, limit, lock, |last| last.lock.lock.clone())
+}
+
+fn shown<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId) -> Result<FullLock, Fatal> {
     let row: LockRow = read.must(at::Lock { lock: id })?;
     let queue = read.waiters(id, &row, LOCK_WAITERS_SHOWN_MAX)?;
-    let holder = held(&row, system).map(|holder| LockHolder {
-        owner: holder.owner,
-        token: holder.token,
-        expires_ms: holder.expires_ms,
-        data: holder.data,
+    let live = |holder: HolderRow| {
+        (holder.expires_ms > system.elapsed_ms).then_some(LockHolder {
+            owner: holder.owner,
+            token: holder.token,
+            expires_ms: holder.expires_ms,
+            data: holder.data,
+        })
+    };
+    let first = sharing::first(read, id, &row, SHARERS_SHOWN_MAX)?;
+    // Of those that are not shown, the count follows an expiry with the sweep.
+    let not_shown = row.sharers.0.count - first.len() as u32;
+    let sharers: Vec<LockHolder> = first.into_iter().filter_map(live).collect();
+    let modes = queue.iter().map(|(_, waiter)| waiter.mode()).collect();
+    let queue = queue.into_iter().map(|(_, waiter)| LockWaiter {
+        owner: waiter.owner,
+        asked_ms: waiter.asked_ms,
     });
-    Ok(Lock {
-        lock: row.name,
-        holder,
-        queue: queue
-            .into_iter()
-            .map(|(_, waiter)| LockWaiter {
-                owner: waiter.owner,
-                asked_ms: waiter.asked_ms,
-            })
-            .collect(),
-        waiters: row.waiters,
-        last_token: row.last_token,
-        rev: row.rev,
+    Ok(FullLock {
+        lock: Lock {
+            lock: row.name,
+            holder: row.holder.and_then(live),
+            queue: queue.collect(),
+            waiters: row.waiters,
+            last_token: row.last_token,
+            rev: row.rev,
+        },
+        sharer_count: sharers.len() as u32 + not_shown,
+        sharers,
+        modes,
+        broken: row.broken.0.map(|broken| broken.shown),
     })
 }

@@ -1,8 +1,10 @@
 //! Who waits for a lock, and how he comes to wait no more.
 
+use std::collections::BTreeSet;
+
 use bincode::{Decode, Encode};
 
-use super::{AcquireLock, end, find, must_lock, save, taken};
+use super::{AcquireLock, LockMode, find, must_lock, release, save, serve, sharing, taken};
 use crate::apply::{Context, Done, Replay, Rules, Swept, Traits, dedup, timers};
 use crate::command::Home;
 use crate::event::Topic;
@@ -12,7 +14,7 @@ use crate::limits::{LOCK_WAITERS_MAX, TICK_SWEPT_MAX};
 use crate::names;
 use crate::refusal::RootsOnly;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{Decided, HomeWaiterRow, LockNameRow, LockRow, Row, WaiterRow};
+use crate::rows::{Decided, HolderRow, HomeWaiterRow, LockRow, Row, WaiterRow};
 use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::View;
 
@@ -72,9 +74,16 @@ pub(crate) fn expire_waiter<V: View>(context: &mut Context<'_, V>, id: LockId, s
     let Some(waiter) = context.read().row(at::Waiter { lock: id, since })? else {
         return Ok(());
     };
-    let mut row = must_lock(context, id)?;
-    leave(context, id, &mut row, since, &waiter)?;
-    save(context, id, row)
+    give_up(context, id, since, &waiter)
+}
+
+impl WaiterRow {
+    pub(super) fn mode(&self) -> LockMode {
+        match self.shares.0 {
+            true => LockMode::Shared,
+            false => LockMode::Exclusive,
+        }
+    }
 }
 
 /// No request has this id: they are drawn by chance from 128 bits.
@@ -113,13 +122,15 @@ pub(super) fn hold_again<V: View>(
     token: FencingToken,
     asked: &AcquireLock,
 ) -> Result<(), Fatal> {
-    let Some(LockNameRow { lock }) = now.read().row(at::LockName { name: &asked.lock })? else {
+    let Some((lock, mut row)) = find(&now.read(), &asked.lock)? else {
         return Ok(());
     };
-    let mut row: LockRow = now.read().must(at::Lock { lock })?;
     if let Some(holder) = row.holder.as_mut().filter(|holder| holder.token == token) {
         holder.waiter = of_either(holder.waiter, asked.waiter);
         now.state.put(at::Lock { lock }.encode(now.space), row.to_bytes());
+    } else if let Some(mut sharer) = sharing::with_token(&now.read(), lock, token)? {
+        sharer.waiter = of_either(sharer.waiter, asked.waiter);
+        sharing::put_again(now, lock, sharer);
     }
     Ok(())
 }
@@ -142,11 +153,16 @@ fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Resu
     }
     context.check_conditions(None)?;
     let done = Done::new(Swept { more: false });
-    let Some((id, mut row)) = find(context, name)? else {
+    let Some((id, mut row)) = find(&context.read(), name)? else {
         return Ok(done);
     };
-    if row.holder.as_ref().is_some_and(|holder| holder.waiter == *gone) {
-        end(context, id, &mut row)?;
+    let sharers: Vec<HolderRow> = match *since {
+        Some(since) => sharing::asked_with(&context.read(), id, since)?.into_iter().collect(),
+        None => sharing::all(&context.read(), id, &row)?,
+    };
+    let mut holders = row.holder.clone().into_iter().chain(sharers);
+    if let Some(holder) = holders.find(|holder| holder.waiter == *gone) {
+        release(context, id, &mut row, &holder)?;
         save(context, id, row)?;
         return Ok(done);
     }
@@ -160,8 +176,7 @@ fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Resu
         None => waiters(context, id, &row, LOCK_WAITERS_MAX as usize)?,
     };
     if let Some((since, waiter)) = waiting.into_iter().find(|(_, waiter)| waiter.waiter == *gone) {
-        leave(context, id, &mut row, since, &waiter)?;
-        save(context, id, row)?;
+        give_up(context, id, since, &waiter)?;
     }
     Ok(done)
 }
@@ -175,6 +190,8 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
     let range = Group::of::<at::HomeWaiter>(node).range(context.space);
     let homes = context.state.scan(&range.start, &range.end, false, usize::MAX)?;
     let mut dropped = 0;
+    let mut locks = BTreeSet::new();
+    let mut more = false;
     for (key, value) in homes {
         let at::HomeWaiter { lock, since, .. } = Place::decode(&key)?;
         let HomeWaiterRow { run } = HomeWaiterRow::from_bytes(&value).map_err(Fatal::from)?;
@@ -182,15 +199,33 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
             continue;
         }
         if dropped == TICK_SWEPT_MAX {
-            return Ok(Done::new(Swept { more: true }));
+            more = true;
+            break;
         }
         dropped += 1;
         let mut row = must_lock(context, lock)?;
         let waiter: WaiterRow = context.read().must(at::Waiter { lock, since })?;
         leave(context, lock, &mut row, since, &waiter)?;
+        if row.holder.is_none() {
+            locks.insert(lock);
+        }
         save(context, lock, row)?;
     }
-    Ok(Done::new(Swept { more: false }))
+    // Only now may sharers move up, or one that is to be dropped would be granted the lock.
+    for lock in locks {
+        let mut row = must_lock(context, lock)?;
+        serve(context, lock, &mut row)?;
+        save(context, lock, row)?;
+    }
+    Ok(Done::new(Swept { more }))
+}
+
+/// A wait ends without a grant. Sharers who waited behind it may have their turn now.
+fn give_up<V: View>(context: &mut Context<'_, V>, id: LockId, since: Revision, waiter: &WaiterRow) -> Result<(), Stop> {
+    let mut row = must_lock(context, id)?;
+    leave(context, id, &mut row, since, waiter)?;
+    serve(context, id, &mut row)?;
+    save(context, id, row)
 }
 
 /// Somebody waits no more, without having been granted anything.

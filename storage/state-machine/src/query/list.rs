@@ -45,7 +45,8 @@ pub(crate) fn list<V: View + ?Sized, T, C>(
     let limit = limit as usize;
     let Range { mut start, end } = group.range(read.space);
     if let Some(key) = after {
-        start = successor(&key);
+        // A cursor of another group must not lead out of this one.
+        start = start.max(successor(&key));
     }
     let mut items: Vec<T> = Vec::new();
     loop {

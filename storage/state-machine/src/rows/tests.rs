@@ -124,6 +124,8 @@ fn rows_of_locks() {
             waiters: 8,
             served: Revision(9),
             timer_ms: 10,
+            sharers: Since::default(),
+            broken: Since(None),
         },
         "2301016c010201016f01020304050601013708090a",
     );
@@ -139,6 +141,7 @@ fn rows_of_locks() {
             deadline_ms: 7,
             data: None,
             key: Some("k".to_owned()),
+            shares: Since(false),
         },
         "2501016f010203040506070001016b",
     );

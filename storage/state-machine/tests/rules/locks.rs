@@ -52,7 +52,7 @@ fn rows(world: &World) -> Rows {
                 match what {
                     Expiring::Lock(lock) => rows.lock_timers.push(lock),
                     Expiring::Waiter(lock, since) => rows.waiter_timers.push((lock, since)),
-                    Expiring::Session(..) => {}
+                    _ => {}
                 }
             }
             _ => {}

@@ -4,6 +4,8 @@
 #![allow(clippy::unwrap_used)]
 
 mod bounds;
+mod bus;
+mod consumers;
 mod costs;
 mod files;
 mod format_1;
@@ -17,5 +19,7 @@ mod random;
 mod recorded;
 mod scripts;
 mod sessions;
+mod shared_locks;
 mod show;
+mod txn;
 mod world;

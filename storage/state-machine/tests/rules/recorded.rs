@@ -94,7 +94,7 @@ fn the_recorded_log_reaches_every_command() {
 }
 
 /// How many there are. A new one belongs into the log: write a script for it.
-const COMMANDS: usize = 54;
+const COMMANDS: usize = 72;
 
 /// What names and other fields may hold, for every character there is; and the limits that only millions of rows reach.
 fn tables() -> u128 {

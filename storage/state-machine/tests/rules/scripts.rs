@@ -2,7 +2,7 @@
 //! `---`, and what they answered, each line after the number of its command. `UPDATE_SCRIPTS=1`
 //! writes down what was answered; read the difference before you keep it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
@@ -24,14 +24,15 @@ use quorate_state_machine::{
     MuteRoom, NewBan, NewMessage, NewUser, NoteAudit, OpenDirect, OpenSession, Page, PinMessage, Position,
     ProlongSession, PutData, PutMember, PutReceipts, RaiseVersion, React, ReadThread, Receipt, RedactAllOf,
     RedactMessage, ReleaseLock, RemoveMember, RenewLock, ReportMessage, RetentionPatch, Revision, Role, RoomCursor,
-    RoomId, RoomKind, RunId, SendMessages, Seq, SetPassword, SignInAs, SpaceId, Tick, TokenHash, TrimJournal, TrimRoom,
-    UnlinkIdentity, UpdateRoom, UpdateUser, UserId, UserRole, WaiterId, WhoAmI, journal, retention,
+    RoomId, RoomKind, RunId, SendMessages, Seq, SetPassword, ShareLock, SignInAs, SpaceId, Tick, TokenHash,
+    TrimJournal, TrimRoom, UnlinkIdentity, UpdateRoom, UpdateUser, UserId, UserRole, WaiterId, WhoAmI, journal,
+    retention,
 };
 
 use crate::files;
 use crate::line::{Line, Part};
 use crate::world::{World, root};
-use crate::{push, show};
+use crate::{bus, consumers, push, show};
 
 #[test]
 fn scripts() {
@@ -67,6 +68,11 @@ pub(crate) fn commands(script: &str) -> Vec<(EntryMeta, Envelope)> {
     let mut runner = Runner::default();
     run_with(&mut runner, script);
     runner.commands
+}
+
+/// The command of one line.
+pub(crate) fn envelope(line: &str) -> Envelope {
+    commands(&format!("{line}\n---\n")).remove(0).1
 }
 
 /// Where the file does not say what was found now; empty if it does, or was told to.
@@ -208,7 +214,10 @@ impl Runner {
             let answered = self.world.query(caller, GetWait { lock, since });
             return show::answer(&answered, |wait| vec![show::wait(wait)]);
         }
-        if let Some(lines) = query(&self.world, caller.clone(), &line.verb, &mut part) {
+        let answered = [bus::query, consumers::query, query]
+            .iter()
+            .find_map(|query| query(&self.world, caller.clone(), &line.verb, &mut part));
+        if let Some(lines) = answered {
             done(text, &[part]);
             return lines;
         }
@@ -217,10 +226,9 @@ impl Runner {
         let origin = origin(&mut part);
         let (idempotency, conditions) = (idempotency(text, &mut part), self.conditions(&mut part));
         let command = match line.verb.as_str() {
-            "renew" | "release" => self.token_command(&line.verb, &mut part),
-            verb if verb.starts_with("push-") => push::command(verb, &mut part),
             "note" => note(&mut part, &origin).into(),
-            verb => command(verb, &mut part, &mut line.parts),
+            "txn" => bus::transact(&mut line.parts, |verb, part| self.parse(verb, part, &mut [])),
+            verb => self.parse(verb, &mut part, &mut line.parts),
         };
         line.parts.push(part);
         done(text, &line.parts);
@@ -236,6 +244,15 @@ impl Runner {
             command,
         };
         self.command(&envelope, with_events)
+    }
+
+    fn parse(&self, verb: &str, part: &mut Part, more: &mut [Part]) -> Command {
+        match verb {
+            "renew" | "release" => self.token_command(verb, part),
+            verb if verb.starts_with("push-") => push::command(verb, part),
+            verb if verb.starts_with("bus-") => consumers::command(verb, part),
+            verb => bus::command(verb, part).unwrap_or_else(|| command(verb, part, more)),
+        }
     }
 
     fn clocks(&mut self, part: &mut Part) {
@@ -256,10 +273,11 @@ impl Runner {
         let before = (self.world.clone(), self.world.query(Caller::Root, GetPosition).revision);
         let outcome = self.world.apply(self.meta, envelope);
         self.commands.push((self.meta, envelope.clone()));
-        if let Command::AcquireLock(AcquireLock { lock, owner, .. }) = &envelope.command
+        if let Command::AcquireLock(asked) | Command::ShareLock(ShareLock { asked }) = &envelope.command
             && let Ok(Response::LockWaiting(LockWaiting { lock: id, since })) = outcome.response
         {
-            self.waits.insert((lock.clone(), owner.clone()), (id, since));
+            self.waits
+                .insert((asked.lock.clone(), asked.owner.clone()), (id, since));
         }
         let same = self.world.memory == before.0.memory;
         if outcome.revision == before.1 {
@@ -280,21 +298,44 @@ impl Runner {
                     | Command::KeepAudit(KeepAudit { .. })
                     | Command::AdvanceRedactions(AdvanceRedactions { .. })
                     | Command::OpenDirect(OpenDirect { .. })
+                    | Command::PutInstance(_)
+                    | Command::PutCandidate(_)
+                    | Command::Transact(_)
+                    | Command::TakeDeliveries(_)
+                    | Command::SettleDeliveries(_)
+                    | Command::Requeue(_)
             );
             assert!(
                 same || envelope.idempotency.is_some() || unseen,
                 "{envelope:?} changed something without a revision"
             );
         } else {
-            assert_eq!(outcome.revision.0, before.1.0 + 1, "{envelope:?}");
+            let events = outcome.events.iter().map(|event| event.rev.0);
+            let named: BTreeSet<u64> = events.chain(outcome.touched.iter().map(|(rev, _)| rev.0)).collect();
+            assert_eq!(named, (before.1.0 + 1..=outcome.revision.0).collect(), "{envelope:?}");
+            let may_take_more = matches!(
+                envelope.command,
+                Command::Transact(_)
+                    | Command::Tick(_)
+                    | Command::DropWaiters(_)
+                    | Command::AbandonLock(_)
+                    | Command::AcquireLock(_)
+                    | Command::ShareLock(_)
+                    | Command::ReleaseLock(_)
+                    | Command::BreakLock(_)
+            );
+            assert!(named.len() == 1 || may_take_more, "{envelope:?}");
             assert!(outcome.response.is_ok() && !outcome.replayed, "{envelope:?}");
         }
         self.note_tokens();
         show::outcome(&outcome, with_events)
     }
 
-    /// `#1` is the first token that was ever granted for the lock, `#2` the second.
+    /// `#1` is the first token that was ever granted for the lock, `#2` the second. `r7` is that of revision 7.
     fn token(&self, lock: &str, text: &str) -> FencingToken {
+        if let Some(rev) = text.strip_prefix('r') {
+            return FencingToken::new(Revision(rev.parse().unwrap()));
+        }
         let place: usize = text
             .strip_prefix('#')
             .unwrap_or_else(|| panic!("{text} is no token"))
@@ -715,18 +756,8 @@ fn command(verb: &str, part: &mut Part, more: &mut [Part]) -> Command {
             session: Revision(word(part).parse().unwrap()),
             user: part.take("user"),
         }),
-        "lock" => Command::AcquireLock(AcquireLock {
-            lock: word(part),
-            owner: word(part),
-            ttl_ms: part.number("ttl").unwrap_or(5000),
-            wait_ms: part.number("wait").unwrap_or(0),
-            data: part.take("data"),
-            waiter: WaiterId(u128::from(part.number("waiter").unwrap_or(0))),
-            home: Home {
-                node: part.number("node").unwrap_or(1),
-                run: RunId(u128::from(part.number("run").unwrap_or(1))),
-            },
-        }),
+        "lock" => acquire(part).into(),
+        "share" => ShareLock { asked: acquire(part) }.into(),
         "abandon" => Command::AbandonLock(AbandonLock {
             lock: word(part),
             waiter: WaiterId(word(part).parse().unwrap()),
@@ -773,6 +804,21 @@ fn command(verb: &str, part: &mut Part, more: &mut [Part]) -> Command {
             })
         }
         other => panic!("{other} is no verb"),
+    }
+}
+
+fn acquire(part: &mut Part) -> AcquireLock {
+    AcquireLock {
+        lock: word(part),
+        owner: word(part),
+        ttl_ms: part.number("ttl").unwrap_or(5000),
+        wait_ms: part.number("wait").unwrap_or(0),
+        data: part.take("data"),
+        waiter: WaiterId(u128::from(part.number("waiter").unwrap_or(0))),
+        home: Home {
+            node: part.number("node").unwrap_or(1),
+            run: RunId(u128::from(part.number("run").unwrap_or(1))),
+        },
     }
 }
 

@@ -14,6 +14,8 @@ use quorate_state_machine::{
     RoomChanges, RoomKind, Seq, Summary, Thread, Topic, Unread, User, reactions::Reactions,
 };
 
+use crate::{bus, consumers};
+
 /// The first line begins with the store's revision after the command.
 pub(crate) fn outcome(outcome: &Outcome, with_events: bool) -> Vec<String> {
     let replayed = if outcome.replayed { "replayed " } else { "" };
@@ -29,15 +31,17 @@ pub(crate) fn outcome(outcome: &Outcome, with_events: bool) -> Vec<String> {
                 .iter()
                 .map(|event| format!("event {}", self::event(event))),
         );
-        lines.extend(outcome.topics.iter().map(|topic| match topic {
-            Topic::Session(token) => format!("wakes session {}", token.0[31]),
-            other => format!("wakes {other:?}"),
+        lines.extend(outcome.topics.iter().filter_map(|topic| match topic {
+            Topic::Session(token) => Some(format!("wakes session {}", token.0[31])),
+            // A hash tells a reader nothing.
+            Topic::Named(_) => None,
+            other => Some(format!("wakes {other:?}")),
         }));
     }
     lines
 }
 
-fn response(response: &Response) -> String {
+pub(crate) fn response(response: &Response) -> String {
     match response {
         Response::User(user) => self::user(user),
         Response::Room(room) => self::room(room),
@@ -58,6 +62,14 @@ fn response(response: &Response) -> String {
         Response::LockWaiting(LockWaiting { lock, since }) => format!("waiting lock={lock} since={since}"),
         Response::Direct(DirectRoom { room, created }) => {
             format!("{}{}", if *created { "made " } else { "" }, self::room(room))
+        }
+        Response::ShareRenewed(renewed) => format!("shared, {}", self::response(&renewed.held.clone().into())),
+        Response::Record(record) => bus::record(record),
+        Response::Instance(instance) => bus::instance(instance),
+        Response::Election(election) => bus::election(election),
+        Response::Transacted(done) => bus::transacted(done),
+        Response::Queue(_) | Response::Taken(_) | Response::Requeued(_) | Response::Incoming(_) => {
+            consumers::response(response)
         }
         Response::File(added) => file(added),
         Response::Changed(Changed) => "changed".to_owned(),
@@ -207,7 +219,7 @@ pub(crate) fn wait(wait: &LockWait) -> String {
 }
 
 /// As the revision of the grant.
-fn token(token: FencingToken) -> u64 {
+pub(crate) fn token(token: FencingToken) -> u64 {
     let first = FencingToken::new(Revision(0));
     token.0.saturating_sub(first.0)
 }
@@ -237,7 +249,7 @@ pub(crate) fn lock(lock: &Lock) -> String {
 }
 
 /// Long texts are shown by their length.
-fn quoted(text: &str) -> String {
+pub(crate) fn quoted(text: &str) -> String {
     if text.len() > 100 {
         format!("({} bytes)", text.len())
     } else {
@@ -249,7 +261,7 @@ fn refused(Rejection { code, detail }: &Rejection) -> String {
     format!("refused {code:?}: {detail}")
 }
 
-fn optional(line: &mut String, name: &str, value: Option<impl std::fmt::Display>) {
+pub(crate) fn optional(line: &mut String, name: &str, value: Option<impl std::fmt::Display>) {
     if let Some(value) = value {
         write!(line, " {name}={value}").unwrap();
     }

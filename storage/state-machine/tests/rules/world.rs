@@ -1,5 +1,7 @@
 //! A store in memory: what a replica is without log and network.
 
+use proptest::strategy::Strategy;
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_state_machine::{
     Answered, Ask, Caller, Command, Conditions, CreateUser, EntryMeta, Envelope, GetNews, GetNewsOfRooms, GetPage,
     ListMemberships, Memory, Message, NewMessage, NewsPage, Outcome, Overlay, Page, PageEnds, Position, Query,
@@ -148,4 +150,19 @@ pub(crate) fn create_user(user: &str) -> Envelope {
         password_hash: Some(PASSWORD_HASH.to_owned()),
         attributes: None,
     }))
+}
+
+/// Checks a property over the same cases in each run, and names the smallest one that fails.
+pub(crate) fn seeded<S: Strategy>(cases: u32, strategy: S, check: impl Fn(S::Value)) {
+    let config = Config {
+        cases,
+        failure_persistence: None,
+        ..Config::default()
+    };
+    let mut runner = TestRunner::new_with_rng(config, TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]));
+    let checked = runner.run(&strategy, |case| {
+        check(case);
+        Ok(())
+    });
+    checked.unwrap();
 }

@@ -1,0 +1,374 @@
+//! Elections: of the candidates that live, the one that came first leads.
+//!
+//! - A leader's token is made of the revision in which it began to lead, as a lock's is, and `If-Lock` accepts it.
+//! - A renewal that says nothing new takes no revision and wakes nobody.
+//! - A candidate whose time is over is none, swept or not. The next one leads from the entry that removes it.
+//! - An election is forgotten with its last candidate.
+
+use bincode::{Decode, Encode};
+
+use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits, timers};
+use crate::changes::{self, Named};
+use crate::event::Topic;
+use crate::ids::{FencingToken, Revision, UserId};
+use crate::keys::{Expiring, Group, Place, at};
+use crate::query::{Ask, State};
+use crate::read::{Reader, Who};
+use crate::refusal::Refusal;
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::rows::{Decided, Row};
+use crate::ttl::Ttl;
+use crate::version::BUS;
+use crate::view::View;
+use crate::{fields, names};
+
+/// Of one election: each answer has them all. At the bound a new one is refused as rate limited.
+pub const CANDIDATES_MAX: u32 = 100;
+/// Of all elections, with the same refusal.
+pub const ALL_CANDIDATES_MAX: u32 = 100_000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Election {
+    pub election: String,
+    /// The election has not changed after this revision. Watch [`Topic::election`] to wait for a later one.
+    pub rev: Revision,
+    pub leader: Option<Leader>,
+    /// In the order in which they came.
+    pub candidates: Vec<Candidate>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Leader {
+    pub id: String,
+    pub token: FencingToken,
+    /// A JSON value as text.
+    pub data: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Candidate {
+    pub id: String,
+    pub ttl: Ttl,
+    /// A JSON value as text.
+    pub data: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub struct ElectionsRow {
+    candidates: u32,
+    /// When an election last lost its last candidate. An election without a row has not changed since.
+    emptied: Revision,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ElectionRow {
+    /// The change that made the election: its candidates lie under it.
+    began: Revision,
+    rev: Revision,
+    /// The change with which the leader became a candidate. No candidate came before.
+    leader: Revision,
+    token: FencingToken,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct CandidateRow {
+    /// Its name: the queue of expiry knows only numbers.
+    election: String,
+    caller: UserId,
+    shown: Candidate,
+}
+
+/// Becomes a candidate, or stays one.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutCandidate {
+    pub election: String,
+    pub id: String,
+    pub ttl_ms: u64,
+    /// A JSON value as text, for those who look at the election.
+    pub data: Option<String>,
+}
+
+impl Rules for PutCandidate {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        // Mostly a renewal: a full disk must not depose the leaders.
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("election", &self.election)?;
+        names::check("id", &self.id)?;
+        fields::lock_ttl_ms(self.ttl_ms)?;
+        if let Some(text) = &mut self.data {
+            *text = fields::canonical_lock_data(text)?;
+        }
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Election>, Stop> {
+        let mut race = Race::read(&context.read(), self.election)?;
+        race.remove_expired(context);
+        let known = race.own(&context.who, &self.id)?;
+        context.check_conditions(known.and(race.row).map(|row| row.rev))?;
+        let candidate = Candidate {
+            id: self.id,
+            ttl: Ttl::from_now(context.now_ms(), self.ttl_ms),
+            data: self.data,
+        };
+        match known {
+            Some(place) => race.renew(context, place, candidate)?,
+            None => race.add(context, candidate)?,
+        }
+        race.save(context)?;
+        Ok(Done::new(race.shown(&context.read(), context.now_ms())?))
+    }
+}
+
+impl Again for PutCandidate {
+    fn keep(_: &Election, _now_ms: u64) -> Decided {
+        Decided::Changed
+    }
+
+    /// As the election is now: a candidate must not hear that it leads when it no longer does.
+    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Election, Stop> {
+        if kept != Decided::Changed {
+            return Err(Refusal::KeyUsed.into());
+        }
+        let read = now.read();
+        Ok(Race::read(&read, self.election.clone())?.shown(&read, now.now_ms)?)
+    }
+}
+
+/// Withdraws a candidate. If it led, the next one leads from this entry on.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteCandidate {
+    pub election: String,
+    pub id: String,
+}
+
+impl Rules for DeleteCandidate {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("election", &self.election)?;
+        names::check("id", &self.id)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        let mut race = Race::read(&context.read(), self.election)?;
+        race.remove_expired(context);
+        let Some(place) = race.own(&context.who, &self.id)? else {
+            let (election, id) = (race.name, self.id);
+            return Err(Refusal::NoCandidate { election, id }.into());
+        };
+        context.check_conditions(race.row.map(|row| row.rev))?;
+        race.remove(context, place);
+        race.save(context)?;
+        Ok(Done::new(Deleted))
+    }
+}
+
+/// An unknown election has no candidates.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetElection {
+    pub election: String,
+}
+
+impl Ask for GetElection {
+    type Answer = Election;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("election", &self.election)
+    }
+
+    fn answer(&mut self, State { read, system, .. }: &State<'_>) -> Result<Election, Stop> {
+        Ok(Race::read(read, self.election.clone())?.shown(read, system.elapsed_ms)?)
+    }
+}
+
+/// Whether the election has a leader with this token.
+pub(crate) fn is_led_with<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    name: &str,
+    token: FencingToken,
+    now_ms: u64,
+) -> Result<bool, Fatal> {
+    let Some(row) = read.row(at::Election { name })?.filter(|row| row.token == token) else {
+        return Ok(false);
+    };
+    let (election, since) = (row.began, row.leader);
+    let leader = read.must(at::Candidate { election, since })?;
+    Ok(!leader.shown.ttl.is_over(now_ms))
+}
+
+/// The time of a candidate is over. It may have gone with another one in the same sweep.
+pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, key: at::Candidate) -> Result<(), Stop> {
+    let Some(candidate) = context.read().row(key)? else {
+        return Ok(());
+    };
+    let mut race = Race::read(&context.read(), candidate.election)?;
+    race.remove_expired(context);
+    race.save(context)
+}
+
+/// An election while a command works on it.
+struct Race {
+    name: String,
+    row: Option<ElectionRow>,
+    /// In the order in which they came.
+    candidates: Vec<(at::Candidate, CandidateRow)>,
+    /// How many there were when it was read.
+    counted: usize,
+    /// Somebody who looks would see a difference.
+    changed: bool,
+}
+
+impl Race {
+    fn read<V: View + ?Sized>(read: &Reader<'_, V>, name: String) -> Result<Self, Fatal> {
+        let row = read.row(at::Election { name: &name })?;
+        let mut candidates = Vec::new();
+        if let Some(row) = row {
+            let (election, since) = (row.began, row.leader);
+            let from = at::Candidate { election, since }.encode(read.space);
+            let to = Group::of::<at::Candidate>(election).range(read.space).end;
+            for (key, value) in read.view.scan(&from, &to, false, CANDIDATES_MAX as usize)? {
+                candidates.push((at::Candidate::decode(&key)?, CandidateRow::from_bytes(&value)?));
+            }
+        }
+        Ok(Self {
+            name,
+            row,
+            counted: candidates.len(),
+            candidates,
+            changed: false,
+        })
+    }
+
+    /// The place of a candidate that the caller may renew or withdraw; none if there is no such candidate.
+    fn own(&self, who: &Who, id: &str) -> Result<Option<usize>, Stop> {
+        let place = self.candidates.iter().position(|(_, row)| row.shown.id == id);
+        if place.is_some_and(|place| !who.is_admin() && self.candidates[place].1.caller != who.id) {
+            let (election, id) = (self.name.clone(), id.to_owned());
+            return Err(Refusal::CandidateOfAnother { election, id }.into());
+        }
+        Ok(place)
+    }
+
+    fn add<V: View>(&mut self, context: &mut Context<'_, V>, shown: Candidate) -> Result<(), Stop> {
+        let all = context.read().row(at::Elections {})?.unwrap_or_default();
+        if self.candidates.len() >= CANDIDATES_MAX as usize || all.candidates >= ALL_CANDIDATES_MAX {
+            let (candidates_max, all_max) = (CANDIDATES_MAX, ALL_CANDIDATES_MAX);
+            return Err(Refusal::TooManyCandidates {
+                candidates_max,
+                all_max,
+            }
+            .into());
+        }
+        let key = at::Candidate {
+            election: self.row.map_or(context.rev, |row| row.began),
+            since: context.rev,
+        };
+        timers::set(
+            context,
+            shown.ttl.expires_ms,
+            Expiring::Candidate(key.election, key.since),
+        )?;
+        let row = CandidateRow {
+            election: self.name.clone(),
+            caller: context.who.id,
+            shown,
+        };
+        context.put(key, &row);
+        self.candidates.push((key, row));
+        self.changed = true;
+        Ok(())
+    }
+
+    fn renew<V: View>(&mut self, context: &mut Context<'_, V>, place: usize, shown: Candidate) -> Result<(), Stop> {
+        let (key, row) = &mut self.candidates[place];
+        let what = Expiring::Candidate(key.election, key.since);
+        timers::postpone(context, row.shown.ttl.expires_ms, shown.ttl.expires_ms, what)?;
+        self.changed |= row.shown.data != shown.data;
+        row.shown = shown;
+        context.put_unseen(*key, &*row);
+        Ok(())
+    }
+
+    fn remove<V: View>(&mut self, context: &mut Context<'_, V>, place: usize) {
+        let (key, row) = self.candidates.remove(place);
+        let what = Expiring::Candidate(key.election, key.since);
+        timers::unset(context, row.shown.ttl.expires_ms, what);
+        context.delete(key);
+        self.changed = true;
+    }
+
+    fn remove_expired<V: View>(&mut self, context: &mut Context<'_, V>) {
+        for place in (0..self.candidates.len()).rev() {
+            if self.candidates[place].1.shown.ttl.is_over(context.now_ms()) {
+                self.remove(context, place);
+            }
+        }
+    }
+
+    /// If something has changed: lets the first candidate lead, and tells of it.
+    fn save<V: View>(&mut self, context: &mut Context<'_, V>) -> Result<(), Stop> {
+        if !self.changed {
+            return Ok(());
+        }
+        let (name, rev) = (self.name.as_str(), context.rev);
+        let mut all = context.read().row(at::Elections {})?.unwrap_or_default();
+        all.candidates = all.candidates + self.candidates.len() as u32 - self.counted as u32;
+        let before = self.row;
+        self.row = self.candidates.first().map(|(first, _)| {
+            let stays = before.filter(|row| row.leader == first.since);
+            ElectionRow {
+                began: first.election,
+                rev,
+                leader: first.since,
+                token: stays.map_or(FencingToken::new(rev), |row| row.token),
+            }
+        });
+        match &self.row {
+            Some(row) => context.put(at::Election { name }, row),
+            None => {
+                all.emptied = rev;
+                context.delete(at::Election { name });
+            }
+        }
+        context.put(at::Elections {}, &all);
+        context.wake(Topic::election(name));
+        let election = name.to_owned();
+        Ok(changes::name(context, Named::Election { election })?)
+    }
+
+    fn shown<V: View + ?Sized>(self, read: &Reader<'_, V>, now_ms: u64) -> Result<Election, Fatal> {
+        let lives = |candidate: &Candidate| !candidate.ttl.is_over(now_ms);
+        let first = self.candidates.first().map(|(_, row)| &row.shown);
+        let leader = first.filter(|first| lives(first)).zip(self.row);
+        let leader = leader.map(|(first, row)| Leader {
+            id: first.id.clone(),
+            token: row.token,
+            data: first.data.clone(),
+        });
+        let rev = match self.row {
+            Some(row) => row.rev,
+            None => read.row(at::Elections {})?.unwrap_or_default().emptied,
+        };
+        let candidates = self.candidates.into_iter().map(|(_, row)| row.shown);
+        Ok(Election {
+            election: self.name,
+            rev,
+            leader,
+            candidates: candidates.filter(lives).collect(),
+        })
+    }
+}

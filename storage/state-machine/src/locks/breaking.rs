@@ -1,0 +1,101 @@
+//! Taking a lock from all who hold it. The lock remembers why, so that they can be told.
+
+use bincode::{Decode, Encode};
+
+use super::{end, find, holders, save, sharing};
+use crate::apply::{Context, Deleted, Done, Rules, Traits};
+use crate::codec::Since;
+use crate::ids::FencingToken;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Rejection, Stop};
+use crate::rows::LockRow;
+use crate::version::BUS;
+use crate::view::View;
+use crate::{fields, names};
+
+pub const REASON_BYTES_MAX: usize = 256;
+
+/// Ends all holders; whoever's turn it is has the lock from this entry on. Nothing, if nobody holds it. For admins and
+/// services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct BreakLock {
+    pub lock: String,
+    pub reason: String,
+}
+
+/// The last time that a lock was broken.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LockBroken {
+    pub by: String,
+    pub reason: String,
+    /// The leader's wall clock.
+    pub at_ms: u64,
+}
+
+/// Part of a lock's row.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Break {
+    pub(super) shown: LockBroken,
+    /// The smallest and the largest of the tokens that it ended.
+    tokens: (FencingToken, FencingToken),
+}
+
+/// 1 to 256 bytes without control characters.
+pub fn check_reason(reason: &str) -> Result<(), Rejection> {
+    if reason.is_empty() {
+        return Err(Rejection::new(Code::BadRequest, "reason must not be empty"));
+    }
+    fields::label("reason", reason, REASON_BYTES_MAX)
+}
+
+impl Rules for BreakLock {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("lock", &self.lock)?;
+        check_reason(&self.reason)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        let Some((id, mut row)) = find(&context.read(), &self.lock)? else {
+            return Err(Refusal::NoLock { lock: self.lock }.into());
+        };
+        context.who.check_bus()?;
+        context.check_conditions(Some(row.rev))?;
+        let live = holders(&context.read(), id, &row, context.now_ms())?;
+        let Some((first, last)) = live.first().zip(live.last()) else {
+            return Ok(Done::new(Deleted));
+        };
+        row.broken = Since(Some(Break {
+            shown: LockBroken {
+                by: context.who.name.clone(),
+                reason: self.reason,
+                at_ms: context.wall_ms,
+            },
+            tokens: (first.token, last.token),
+        }));
+        for sharer in sharing::all(&context.read(), id, &row)? {
+            sharing::remove(context, id, &mut row, &sharer);
+        }
+        end(context, id, &mut row)?;
+        save(context, id, row)?;
+        Ok(Done::new(Deleted))
+    }
+}
+
+/// Refuses a token that the last break has ended, and says why.
+pub(super) fn check_not_broken(row: &LockRow, token: FencingToken) -> Result<(), Stop> {
+    match &row.broken.0 {
+        Some(Break { shown, tokens }) if (tokens.0..=tokens.1).contains(&token) => Err(Refusal::LockBroken {
+            lock: row.name.clone(),
+            by: shown.by.clone(),
+            reason: shown.reason.clone(),
+        }
+        .into()),
+        _ => Ok(()),
+    }
+}

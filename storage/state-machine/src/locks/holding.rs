@@ -1,0 +1,214 @@
+//! Who holds a lock, and how it goes from one holder to the next.
+
+use super::{LockMode, SHARERS_MAX, sharing, waiting};
+use crate::apply::{Context, timers};
+use crate::codec::Since;
+use crate::event::Topic;
+use crate::ids::{FencingToken, LockId, Revision, UserId};
+use crate::journal::Touched;
+use crate::keys::{Expiring, at};
+use crate::limits::{LOCK_KEPT_MS, LOCKS_MAX};
+use crate::planted::{Bug, is_planted};
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Fatal, Stop};
+use crate::rows::{Decided, HolderRow, LockNameRow, LockRow, TimersRow};
+use crate::view::View;
+
+pub(super) fn find<V: View + ?Sized>(read: &Reader<'_, V>, name: &str) -> Result<Option<(LockId, LockRow)>, Fatal> {
+    match read.row(at::LockName { name })? {
+        Some(LockNameRow { lock }) => Ok(Some((lock, read.must(at::Lock { lock })?))),
+        None => Ok(None),
+    }
+}
+
+pub(super) fn must_lock<V: View>(context: &Context<'_, V>, lock: LockId) -> Result<LockRow, Stop> {
+    Ok(context.read().must(at::Lock { lock })?)
+}
+
+/// Whoever holds the lock with this token, alone or with others, unless the time is over.
+pub(super) fn holder_with<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    id: LockId,
+    row: &LockRow,
+    token: FencingToken,
+    now_ms: u64,
+) -> Result<Option<HolderRow>, Fatal> {
+    let holder = match row.sharers.0.count {
+        0 => row.holder.clone(),
+        _ => sharing::with_token(read, id, token)?,
+    };
+    Ok(holder.filter(|holder| holder.token == token && holder.expires_ms > now_ms))
+}
+
+/// All whose time is not over, in the order of their grants.
+pub(super) fn holders<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    id: LockId,
+    row: &LockRow,
+    now_ms: u64,
+) -> Result<Vec<HolderRow>, Fatal> {
+    let all = row.holder.clone().into_iter().chain(sharing::all(read, id, row)?);
+    Ok(all.filter(|holder| holder.expires_ms > now_ms).collect())
+}
+
+/// A lock that was never used, or is forgotten.
+pub(super) fn create<V: View>(context: &mut Context<'_, V>, name: String) -> Result<(LockId, LockRow), Stop> {
+    let timers = context.timers()?;
+    if timers.locks >= LOCKS_MAX {
+        return Err(Refusal::TooManyLocks { locks_max: LOCKS_MAX }.into());
+    }
+    let locks = timers.locks + 1;
+    context.put(at::Timers {}, &TimersRow { locks, ..timers });
+    let id = LockId(context.rev.0);
+    context.put(at::LockName { name: &name }, &LockNameRow { lock: id });
+    let row = LockRow {
+        name,
+        rev: context.rev,
+        last_token: FencingToken(0),
+        holder: None,
+        waiters: 0,
+        served: Revision(0),
+        timer_ms: 0,
+        sharers: Since::default(),
+        broken: Since(None),
+    };
+    Ok((id, row))
+}
+
+/// Brings about what has happened by now: a holder whose time is over has lost the lock, and it is
+/// whoever's turn it is.
+pub(super) fn settle<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+    let now_ms = context.now_ms();
+    if row.holder.as_ref().is_some_and(|holder| holder.expires_ms <= now_ms) {
+        return end(context, id, row);
+    }
+    sharing::remove_expired(context, id, row)?;
+    serve(context, id, row)
+}
+
+/// A holder gives the lock back, or is given up.
+pub(super) fn release<V: View>(
+    context: &mut Context<'_, V>,
+    id: LockId,
+    row: &mut LockRow,
+    holder: &HolderRow,
+) -> Result<(), Stop> {
+    if row.holder.is_some() {
+        return end(context, id, row);
+    }
+    sharing::remove(context, id, row, holder);
+    settle(context, id, row)
+}
+
+/// The exclusive holder has it no longer.
+pub(super) fn end<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+    row.holder = None;
+    context.wake(Topic::Lock(id));
+    serve(context, id, row)
+}
+
+/// Grants the lock to those at the head of the queue, as long as there is room for them.
+pub(super) fn serve<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+    while row.waiters > 0 && row.holder.is_none() {
+        let first = waiting::waiters(context, id, row, 1)?.pop();
+        let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("who waits for the lock {id} is missing")))?;
+        row.served = since;
+        // Who was deleted meanwhile would hold it for a ttl, and nobody but root could give it back.
+        let lives = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
+        if waiter.deadline_ms <= context.now_ms() || !lives {
+            waiting::leave(context, id, row, since, &waiter)?;
+            continue;
+        }
+        if !has_room(row, waiter.mode()) {
+            break;
+        }
+        let holder = HolderRow {
+            owner: waiter.owner.clone(),
+            caller: waiter.caller,
+            token: next_token(context, id, row),
+            since,
+            waiter: waiter.waiter,
+            ttl_ms: waiter.ttl_ms,
+            expires_ms: context.now_ms().saturating_add(waiter.ttl_ms),
+            data: waiter.data.clone(),
+        };
+        waiting::take_out(context, id, row, since, &waiter);
+        let decided = Decided::LockGranted {
+            token: holder.token,
+            expires_ms: holder.expires_ms,
+        };
+        waiting::decide(context, id, since, &waiter, decided)?;
+        grant(context, id, row, holder, waiter.mode())?;
+    }
+    Ok(())
+}
+
+/// Whether the present holders leave room for another one.
+pub(super) fn has_room(row: &LockRow, mode: LockMode) -> bool {
+    let sharers = row.sharers.0.count;
+    row.holder.is_none()
+        && match mode {
+            LockMode::Exclusive => sharers == 0,
+            LockMode::Shared => sharers < SHARERS_MAX,
+        }
+}
+
+/// Of the next grant. If the present revision has granted the lock already, the next one begins.
+pub(super) fn next_token<V: View>(context: &mut Context<'_, V>, id: LockId, row: &LockRow) -> FencingToken {
+    if token(context) == row.last_token {
+        context.touch(Touched::Lock { lock: id });
+        context.next_revision();
+    }
+    token(context)
+}
+
+fn token<V: View>(context: &Context<'_, V>) -> FencingToken {
+    let rev = match is_planted(Bug::TokenResetOnRestart) {
+        // Grows with the time and, within a millisecond, with the revision.
+        true => Revision((context.wall_ms << 20) + (context.rev.0 & 0xf_ffff)),
+        false => context.rev,
+    };
+    FencingToken::new(rev)
+}
+
+pub(super) fn grant<V: View>(
+    context: &mut Context<'_, V>,
+    id: LockId,
+    row: &mut LockRow,
+    holder: HolderRow,
+    mode: LockMode,
+) -> Result<(), Stop> {
+    assert!(
+        holder.token > row.last_token || is_planted(Bug::TokenResetOnRestart),
+        "tokens only grow"
+    );
+    row.last_token = holder.token;
+    match mode {
+        LockMode::Exclusive => row.holder = Some(holder),
+        LockMode::Shared => sharing::add(context, id, row, holder)?,
+    }
+    Ok(())
+}
+
+/// Writes the lock, and its place in the queue of expiry if that has changed.
+pub(super) fn save<V: View>(context: &mut Context<'_, V>, id: LockId, mut row: LockRow) -> Result<(), Stop> {
+    let before: Option<LockRow> = context.read().row(at::Lock { lock: id })?;
+    let timer_ms = match &row.holder {
+        Some(holder) => holder.expires_ms,
+        // Also with sharers: their own time ends long before, and moves this one.
+        None => context.now_ms().saturating_add(LOCK_KEPT_MS),
+    };
+    if before.as_ref().is_none_or(|before| before.timer_ms != timer_ms) {
+        if let Some(before) = before {
+            timers::unset(context, before.timer_ms, Expiring::Lock(id));
+        }
+        timers::set(context, timer_ms, Expiring::Lock(id))?;
+        row.timer_ms = timer_ms;
+    }
+    row.rev = context.rev;
+    context.put(at::Lock { lock: id }, &row);
+    context.touch(Touched::Lock { lock: id });
+    context.wake(Topic::lock(&row.name));
+    Ok(())
+}

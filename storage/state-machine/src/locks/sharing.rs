@@ -1,0 +1,206 @@
+//! Locks that many hold at once. Each sharer has a row, a token and a place in the queue of expiry of its own, so a renewal
+//! costs the same however many there are.
+
+use bincode::{Decode, Encode};
+
+use super::{AcquireLock, acquire, must_lock, save, serve};
+use crate::apply::{Acquired, Again, Context, Done, Replay, Rules, Traits, timers};
+use crate::event::Topic;
+use crate::ids::{FencingToken, LockId, Revision};
+use crate::keys::{Expiring, Group, Place, at};
+use crate::read::Reader;
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::rows::{Decided, HolderRow, LockRow, Row};
+use crate::version::BUS;
+use crate::view::View;
+
+/// Of one lock. Whoever comes at the bound waits, as for a lock that is held. One command may have to walk over all of them.
+pub const SHARERS_MAX: u32 = 1000;
+/// So many of them are shown; their number always is.
+pub const SHARERS_SHOWN_MAX: usize = 100;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LockMode {
+    Exclusive,
+    Shared,
+}
+
+/// Takes the lock together with others who share it, unless somebody holds it alone or waits for it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ShareLock {
+    pub asked: AcquireLock,
+}
+
+impl Rules for ShareLock {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        ..AcquireLock::TRAITS
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.asked.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Acquired>, Stop> {
+        acquire(context, self.asked, LockMode::Shared)
+    }
+}
+
+impl Again for ShareLock {
+    fn keep(answer: &Acquired, now_ms: u64) -> Decided {
+        AcquireLock::keep(answer, now_ms)
+    }
+
+    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Acquired, Stop> {
+        self.asked.again(kept, now)
+    }
+}
+
+/// Part of a lock's row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub(crate) struct Sharers {
+    /// With those whose time is over and who are not swept yet.
+    pub(crate) count: u32,
+    /// No sharer has a smaller token: a search begins behind those who are gone.
+    from: FencingToken,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct SharerRow {
+    holder: HolderRow,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct SharerSinceRow {
+    token: FencingToken,
+}
+
+/// The time of a sharer is over. It may have gone with another one in the same sweep.
+pub(crate) fn expire_sharer<V: View>(
+    context: &mut Context<'_, V>,
+    id: LockId,
+    token: FencingToken,
+) -> Result<(), Stop> {
+    let Some(sharer) = with_token(&context.read(), id, token)? else {
+        return Ok(());
+    };
+    let mut row = must_lock(context, id)?;
+    remove(context, id, &mut row, &sharer);
+    serve(context, id, &mut row)?;
+    save(context, id, row)
+}
+
+pub(super) fn with_token<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    lock: LockId,
+    token: FencingToken,
+) -> Result<Option<HolderRow>, Fatal> {
+    Ok(read.row(at::Sharer { lock, token })?.map(|row| row.holder))
+}
+
+/// The sharer who asked with this change.
+pub(super) fn asked_with<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    lock: LockId,
+    since: Revision,
+) -> Result<Option<HolderRow>, Fatal> {
+    match read.row(at::SharerSince { lock, since })? {
+        Some(SharerSinceRow { token }) => Ok(Some(read.must(at::Sharer { lock, token })?.holder)),
+        None => Ok(None),
+    }
+}
+
+/// In the order of their grants, at most `limit` of them.
+pub(super) fn first<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    lock: LockId,
+    row: &LockRow,
+    limit: usize,
+) -> Result<Vec<HolderRow>, Fatal> {
+    let Sharers { count, from: token } = row.sharers.0;
+    if count == 0 {
+        return Ok(Vec::new());
+    }
+    let from = at::Sharer { lock, token }.encode(read.space);
+    let to = Group::of::<at::Sharer>(lock).range(read.space).end;
+    let rows = read.view.scan(&from, &to, false, limit.min(count as usize))?;
+    let holders = rows.iter().map(|(_, value)| Ok(SharerRow::from_bytes(value)?.holder));
+    holders.collect()
+}
+
+pub(super) fn all<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    lock: LockId,
+    row: &LockRow,
+) -> Result<Vec<HolderRow>, Fatal> {
+    first(read, lock, row, SHARERS_MAX as usize)
+}
+
+pub(super) fn add<V: View>(
+    context: &mut Context<'_, V>,
+    lock: LockId,
+    row: &mut LockRow,
+    sharer: HolderRow,
+) -> Result<(), Stop> {
+    let (token, since) = (sharer.token, sharer.since);
+    if row.sharers.0.count == 0 {
+        row.sharers.0.from = token;
+    }
+    row.sharers.0.count += 1;
+    context.put(at::SharerSince { lock, since }, &SharerSinceRow { token });
+    put(context, lock, sharer)
+}
+
+/// Gives a sharer another end of its time.
+pub(super) fn renew<V: View>(
+    context: &mut Context<'_, V>,
+    lock: LockId,
+    before_ms: u64,
+    sharer: HolderRow,
+) -> Result<(), Stop> {
+    timers::unset(context, before_ms, Expiring::Sharer(lock, sharer.token));
+    put(context, lock, sharer)
+}
+
+/// Writes down who has asked again under the sharer's key.
+pub(super) fn put_again<V: View>(now: &mut Replay<'_, V>, lock: LockId, holder: HolderRow) {
+    let token = holder.token;
+    let key = at::Sharer { lock, token }.encode(now.space);
+    now.state.put(key, SharerRow { holder }.to_bytes());
+}
+
+pub(super) fn remove<V: View>(context: &mut Context<'_, V>, lock: LockId, row: &mut LockRow, sharer: &HolderRow) {
+    let (token, since) = (sharer.token, sharer.since);
+    context.delete(at::Sharer { lock, token });
+    context.delete(at::SharerSince { lock, since });
+    timers::unset(context, sharer.expires_ms, Expiring::Sharer(lock, token));
+    row.sharers.0.count -= 1;
+    context.wake(Topic::Lock(lock));
+}
+
+/// Removes as many of those whose time is over as it takes to know whether any sharer is left, and whether there is room
+/// for another one. The sweep removes the others.
+pub(super) fn remove_expired<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
+    let now_ms = context.now_ms();
+    if row.sharers.0.count == SHARERS_MAX {
+        let sharers = all(&context.read(), id, row)?;
+        for sharer in sharers.iter().filter(|sharer| sharer.expires_ms <= now_ms) {
+            remove(context, id, row, sharer);
+        }
+    }
+    while let Some(oldest) = first(&context.read(), id, row, 1)?.pop() {
+        row.sharers.0.from = oldest.token;
+        if oldest.expires_ms > now_ms {
+            break;
+        }
+        remove(context, id, row, &oldest);
+    }
+    Ok(())
+}
+
+fn put<V: View>(context: &mut Context<'_, V>, lock: LockId, holder: HolderRow) -> Result<(), Stop> {
+    let token = holder.token;
+    timers::set(context, holder.expires_ms, Expiring::Sharer(lock, token))?;
+    context.put(at::Sharer { lock, token }, &SharerRow { holder });
+    Ok(())
+}

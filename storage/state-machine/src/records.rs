@@ -1,0 +1,301 @@
+//! Records: JSON values under a collection and a key, for the services around a chat.
+//!
+//! - Every put takes a revision, also one of the same value. So of two puts with the same `If-Match` only one succeeds.
+//! - A record whose ttl is over does not exist, swept or not. The sweep tells the followers of the journal.
+
+use bincode::{Decode, Encode};
+
+use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits, timers};
+use crate::changes::{self, Named};
+use crate::ids::Revision;
+use crate::keys::{Expiring, Group, Place, at, joined, parted};
+use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::rows::{Decided, Row};
+use crate::ttl::Ttl;
+use crate::version::BUS;
+use crate::view::View;
+use crate::{fields, names, user_data};
+
+pub const KEY_BYTES_MAX: usize = 256;
+/// As long as a message's text, so that a page of 500 stays at 32 MiB.
+pub const VALUE_BYTES_MAX: usize = user_data::VALUE_BYTES_MAX;
+pub const TTL_MS_MIN: u64 = 100;
+/// A year.
+pub const TTL_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Record {
+    pub collection: String,
+    pub key: String,
+    /// Canonical JSON.
+    pub value: String,
+    pub rev: Revision,
+    pub ttl: Option<Ttl>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RecordRow {
+    rev: Revision,
+    ttl: Option<Ttl>,
+    value: String,
+}
+
+/// Names the record that a place in the queue of expiry means. A restore builds the queue again from these rows.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RecordTimerRow {
+    name: String,
+    pub(crate) expires_ms: u64,
+}
+
+impl RecordRow {
+    /// None: its time is over.
+    fn shown(self, collection: &str, key: &str, now_ms: u64) -> Option<Record> {
+        let lives = self.ttl.is_none_or(|ttl| !ttl.is_over(now_ms));
+        lives.then(|| Record {
+            collection: collection.to_owned(),
+            key: key.to_owned(),
+            value: self.value,
+            rev: self.rev,
+            ttl: self.ttl,
+        })
+    }
+}
+
+/// A collection is a name, and a key is 1 to 256 bytes of any text.
+pub fn check_path(collection: &str, key: &str) -> Result<(), Rejection> {
+    names::check("collection", collection)?;
+    if key.is_empty() || key.len() > KEY_BYTES_MAX {
+        let detail = format!("key has 1 to {KEY_BYTES_MAX} bytes, this one has {}", key.len());
+        return Err(Rejection::new(Code::BadRequest, detail));
+    }
+    Ok(())
+}
+
+/// Makes a record or replaces it, with its ttl.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutRecord {
+    pub collection: String,
+    pub key: String,
+    /// Any JSON as text.
+    pub value: String,
+    /// None: it stays.
+    pub ttl_ms: Option<u64>,
+}
+
+impl Rules for PutRecord {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_path(&self.collection, &self.key)?;
+        if let Some(ttl_ms) = self.ttl_ms {
+            fields::range("ttl_ms", ttl_ms, TTL_MS_MIN, TTL_MS_MAX)?;
+        }
+        // To a user's data null means none. To a record it is a value like any other.
+        self.value = match self.value.trim_ascii() {
+            "null" => "null".to_owned(),
+            value => user_data::canonical(value)?,
+        };
+        Ok(())
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Record>, Stop> {
+        context.who.check_bus()?;
+        let Self {
+            collection,
+            key,
+            value,
+            ttl_ms,
+        } = self;
+        let (name, now_ms, rev) = (joined(&collection, &key), context.now_ms(), context.rev);
+        let before = context.read().row(at::Record { name: &name })?;
+        if let Some(before) = &before {
+            unset_timer(context, before.rev, before.ttl);
+        }
+        let before = before.and_then(|row| row.shown(&collection, &key, now_ms));
+        context.check_conditions(before.map(|record| record.rev))?;
+        let ttl = ttl_ms.map(|ttl_ms| Ttl::from_now(now_ms, ttl_ms));
+        let row = RecordRow { rev, ttl, value };
+        context.put(at::Record { name: &name }, &row);
+        if let Some(Ttl { expires_ms, .. }) = ttl {
+            context.put(at::RecordTimer { rev }, &RecordTimerRow { name, expires_ms });
+            timers::set(context, expires_ms, Expiring::Record(rev))?;
+        }
+        tell(context, &collection, &key)?;
+        Ok(Done::new(Record {
+            collection,
+            key,
+            value: row.value,
+            rev,
+            ttl,
+        }))
+    }
+}
+
+impl Again for PutRecord {
+    fn keep(record: &Record, _now_ms: u64) -> Decided {
+        Decided::RecordPut {
+            rev: record.rev,
+            ttl: record.ttl,
+        }
+    }
+
+    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<Record, Stop> {
+        let Decided::RecordPut { rev, ttl } = kept else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        Ok(Record {
+            collection: self.collection.clone(),
+            key: self.key.clone(),
+            value: self.value.clone(),
+            rev,
+            ttl,
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteRecord {
+    pub collection: String,
+    pub key: String,
+}
+
+impl Rules for DeleteRecord {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_path(&self.collection, &self.key)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        context.who.check_bus()?;
+        let record = in_path(&context.read(), &self.collection, &self.key, context.now_ms())?;
+        context.check_conditions(Some(record.rev))?;
+        unset_timer(context, record.rev, record.ttl);
+        remove(context, &self.collection, &self.key)?;
+        Ok(Done::new(Deleted))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetRecord {
+    pub collection: String,
+    pub key: String,
+}
+
+impl Ask for GetRecord {
+    type Answer = Record;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_path(&self.collection, &self.key)
+    }
+
+    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Record, Stop> {
+        // Before 404: others must not learn which keys there are.
+        who.check_bus()?;
+        in_path(read, &self.collection, &self.key, system.elapsed_ms)
+    }
+}
+
+/// By key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListRecords {
+    pub collection: String,
+    /// Of the keys; empty for all.
+    pub prefix: String,
+    /// A key.
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl Ask for ListRecords {
+    type Answer = Listed<Record>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("collection", &self.collection)?;
+        if self.prefix.len() > KEY_BYTES_MAX {
+            let detail = format!("prefix has at most {KEY_BYTES_MAX} bytes");
+            return Err(Rejection::new(Code::BadRequest, detail));
+        }
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Listed<Record>, Stop> {
+        who.check_bus()?;
+        let group = Group::beginning::<at::Record>(&joined(&self.collection, &self.prefix));
+        let after = self.after.as_ref().map(|key| {
+            let name = &joined(&self.collection, key);
+            at::Record { name }.encode(read.space)
+        });
+        let record = |place: &[u8], value: &[u8]| {
+            let (collection, key) = parted(at::Record::decode(place)?.name)?;
+            Ok(RecordRow::from_bytes(value)?.shown(collection, key, system.elapsed_ms))
+        };
+        Ok(list(read, group, after, self.limit, record, |last| last.key.clone())?)
+    }
+}
+
+/// The record, unless its time is over at `now_ms`.
+pub(crate) fn find<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    collection: &str,
+    key: &str,
+    now_ms: u64,
+) -> Result<Option<Record>, Fatal> {
+    let name = &joined(collection, key);
+    let row = read.row(at::Record { name })?;
+    Ok(row.and_then(|row| row.shown(collection, key, now_ms)))
+}
+
+/// The time of the record that was put at this revision is over.
+pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, rev: Revision) -> Result<(), Stop> {
+    let RecordTimerRow { name, expires_ms } = context.read().must(at::RecordTimer { rev })?;
+    let (collection, key) = parted(&name)?;
+    timers::unset(context, expires_ms, Expiring::Record(rev));
+    context.delete(at::RecordTimer { rev });
+    Ok(remove(context, collection, key)?)
+}
+
+fn in_path<V: View + ?Sized>(read: &Reader<'_, V>, collection: &str, key: &str, now_ms: u64) -> Result<Record, Stop> {
+    let missing = || Refusal::NoRecord {
+        collection: collection.to_owned(),
+        key: key.to_owned(),
+    };
+    Ok(find(read, collection, key, now_ms)?.ok_or_else(missing)?)
+}
+
+fn unset_timer<V: View>(context: &mut Context<'_, V>, rev: Revision, ttl: Option<Ttl>) {
+    if let Some(ttl) = ttl {
+        timers::unset(context, ttl.expires_ms, Expiring::Record(rev));
+        context.delete(at::RecordTimer { rev });
+    }
+}
+
+fn remove<V: View>(context: &mut Context<'_, V>, collection: &str, key: &str) -> Result<(), Fatal> {
+    let name = &joined(collection, key);
+    context.delete(at::Record { name });
+    tell(context, collection, key)
+}
+
+fn tell<V: View>(context: &mut Context<'_, V>, collection: &str, key: &str) -> Result<(), Fatal> {
+    let (collection, key) = (collection.to_owned(), key.to_owned());
+    changes::name(context, Named::Record { collection, key })
+}

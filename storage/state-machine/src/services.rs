@@ -1,0 +1,380 @@
+//! Services: which instances there are, where, and how healthy.
+//!
+//! - An instance lives as long as it repeats its registration. A heartbeat that says nothing new takes no revision and
+//!   wakes nobody.
+//! - An instance whose time is over is not shown, swept or not. The sweep wakes those who wait for the service.
+//! - A service is forgotten with its last instance.
+
+use std::net::Ipv6Addr;
+
+use bincode::{Decode, Encode};
+
+use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits, timers};
+use crate::changes::{self, Named};
+use crate::event::Topic;
+use crate::ids::Revision;
+use crate::keys::{Expiring, Group, Place, at, joined, parted};
+use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::rows::{Decided, Row};
+use crate::ttl::Ttl;
+use crate::version::BUS;
+use crate::view::View;
+use crate::{fields, names};
+
+/// Of one service: an answer has them all. At the bound a new one is refused as rate limited.
+pub const INSTANCES_MAX: u32 = 1000;
+/// Of all services, with the same refusal.
+pub const ALL_INSTANCES_MAX: u32 = 100_000;
+/// RFC 1035.
+const HOST_BYTES_MAX: usize = 253;
+
+/// Tags are never reused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub enum Health {
+    #[default]
+    Passing,
+    Warning,
+    Critical,
+}
+
+impl Health {
+    pub fn is_healthy(self) -> bool {
+        self != Health::Critical
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Instance {
+    pub instance: String,
+    pub address: String,
+    pub health: Health,
+    /// A JSON object as text.
+    pub attributes: Option<String>,
+    /// The last change. A heartbeat is none.
+    pub rev: Revision,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Service {
+    pub service: String,
+    /// The service has not changed after this revision. Watch [`Topic::service`] to wait for a later one.
+    pub rev: Revision,
+    /// By name.
+    pub instances: Vec<Instance>,
+}
+
+/// A service in the list of all.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ServiceCount {
+    pub service: String,
+    pub instances: u32,
+    pub healthy: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub struct ServicesRow {
+    instances: u32,
+    /// When a service last lost its last instance. A service without a row has not changed since.
+    emptied: Revision,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
+pub struct ServiceRow {
+    rev: Revision,
+    instances: u32,
+    healthy: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct InstanceRow {
+    shown: Instance,
+    ttl: Ttl,
+}
+
+/// Names the instance that a place in the queue of expiry means.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct InstanceTimerRow {
+    name: String,
+}
+
+/// `host:port`, where the host is a DNS name, an IPv4 address, or an IPv6 address in brackets. Programs write it into the
+/// configuration of proxies, so it has no other characters.
+pub fn check_address(address: &str) -> Result<(), Rejection> {
+    let (host, port) = address.rsplit_once(':').unwrap_or_default();
+    let is_port = port.len() <= 5
+        && port.bytes().all(|byte| byte.is_ascii_digit())
+        && port.parse::<u16>().is_ok_and(|port| port > 0);
+    let in_name = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
+    let is_host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
+        Some(host) => host.parse::<Ipv6Addr>().is_ok(),
+        None => (1..=HOST_BYTES_MAX).contains(&host.len()) && host.bytes().all(in_name),
+    };
+    match is_host && is_port {
+        true => Ok(()),
+        false => Err(Rejection::new(
+            Code::BadRequest,
+            "address must be host:port, such as 10.0.0.5:8080 or [2001:db8::5]:8080",
+        )),
+    }
+}
+
+/// Registers an instance, or says that it still lives.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutInstance {
+    pub service: String,
+    pub instance: String,
+    pub address: String,
+    pub ttl_ms: u64,
+    pub health: Health,
+    /// A JSON object as text.
+    pub attributes: Option<String>,
+}
+
+impl PutInstance {
+    fn shown(&self, rev: Revision) -> Instance {
+        Instance {
+            instance: self.instance.clone(),
+            address: self.address.clone(),
+            health: self.health,
+            attributes: self.attributes.clone(),
+            rev,
+        }
+    }
+}
+
+impl Rules for PutInstance {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        // Mostly a heartbeat: a full disk must not empty the registry.
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("service", &self.service)?;
+        names::check("instance", &self.instance)?;
+        check_address(&self.address)?;
+        fields::lock_ttl_ms(self.ttl_ms)?;
+        fields::make_canonical(&mut self.attributes)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Instance>, Stop> {
+        context.who.check_bus()?;
+        let (name, now_ms) = (&joined(&self.service, &self.instance), context.now_ms());
+        let before = context.read().row(at::Instance { name })?;
+        let live = before.as_ref().filter(|row| !row.ttl.is_over(now_ms));
+        context.check_conditions(live.map(|row| row.shown.rev))?;
+        let ttl = Ttl::from_now(now_ms, self.ttl_ms);
+        if let Some(same) = live.filter(|row| row.shown == self.shown(row.shown.rev)) {
+            let shown = same.shown.clone();
+            timers::postpone(
+                context,
+                same.ttl.expires_ms,
+                ttl.expires_ms,
+                Expiring::Instance(shown.rev),
+            )?;
+            let row = InstanceRow { shown, ttl };
+            context.put_unseen(at::Instance { name }, &row);
+            return Ok(Done::new(row.shown));
+        }
+        let shown = self.shown(context.rev);
+        let row = InstanceRow { shown, ttl };
+        replace(context, name, before.as_ref(), Some(&row))?;
+        Ok(Done::new(row.shown))
+    }
+}
+
+impl Again for PutInstance {
+    fn keep(instance: &Instance, _now_ms: u64) -> Decided {
+        Decided::InstancePut { rev: instance.rev }
+    }
+
+    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<Instance, Stop> {
+        match kept {
+            Decided::InstancePut { rev } => Ok(self.shown(rev)),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteInstance {
+    pub service: String,
+    pub instance: String,
+}
+
+impl Rules for DeleteInstance {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("service", &self.service)?;
+        names::check("instance", &self.instance)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        context.who.check_bus()?;
+        let Self { service, instance } = self;
+        let name = &joined(&service, &instance);
+        let row = context.read().row(at::Instance { name })?;
+        let Some(row) = row.filter(|row| !row.ttl.is_over(context.now_ms())) else {
+            return Err(Refusal::NoInstance { service, instance }.into());
+        };
+        context.check_conditions(Some(row.shown.rev))?;
+        replace(context, name, Some(&row), None)?;
+        Ok(Done::new(Deleted))
+    }
+}
+
+/// An unknown service has no instances.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetService {
+    pub service: String,
+    /// Only the healthy instances, or only the others. None: all.
+    pub healthy: Option<bool>,
+}
+
+impl Ask for GetService {
+    type Answer = Service;
+
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("service", &self.service)
+    }
+
+    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Service, Stop> {
+        who.check_bus()?;
+        let rev = match read.row(at::Service { name: &self.service })? {
+            Some(row) => row.rev,
+            None => read.row(at::Services {})?.unwrap_or_default().emptied,
+        };
+        let wanted = |_: &[u8], value: &[u8]| {
+            let InstanceRow { shown, ttl } = InstanceRow::from_bytes(value)?;
+            let fits = self.healthy.is_none_or(|healthy| healthy == shown.health.is_healthy());
+            Ok((fits && !ttl.is_over(system.elapsed_ms)).then_some(shown))
+        };
+        let group = Group::beginning::<at::Instance>(&joined(&self.service, ""));
+        Ok(Service {
+            service: self.service.clone(),
+            rev,
+            instances: list(read, group, None, INSTANCES_MAX, wanted, |_| ())?.items,
+        })
+    }
+}
+
+/// By name. The counts follow an expiry with the sweep.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListServices {
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl Ask for ListServices {
+    type Answer = Listed<ServiceCount>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<ServiceCount>, Stop> {
+        who.check_bus()?;
+        let after = self.after.as_deref();
+        let after = after.map(|name| at::Service { name }.encode(read.space));
+        let count = |key: &[u8], value: &[u8]| {
+            let ServiceRow { instances, healthy, .. } = ServiceRow::from_bytes(value)?;
+            Ok(Some(ServiceCount {
+                service: at::Service::decode(key)?.name.to_owned(),
+                instances,
+                healthy,
+            }))
+        };
+        let all = Group::all::<at::Service>();
+        Ok(list(read, all, after, self.limit, count, |last| last.service.clone())?)
+    }
+}
+
+/// The time of the instance that last changed at this revision is over.
+pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, rev: Revision) -> Result<(), Stop> {
+    let InstanceTimerRow { name } = context.read().must(at::InstanceTimer { rev })?;
+    let row = context.read().must(at::Instance { name: &name })?;
+    replace(context, &name, Some(&row), None)
+}
+
+/// An instance comes, changes or goes.
+fn replace<V: View>(
+    context: &mut Context<'_, V>,
+    name: &str,
+    before: Option<&InstanceRow>,
+    after: Option<&InstanceRow>,
+) -> Result<(), Stop> {
+    let (service, instance) = parted(name)?;
+    let (mut row, mut all) = counts(context, service)?;
+    if let Some(InstanceRow { shown, ttl }) = before {
+        timers::unset(context, ttl.expires_ms, Expiring::Instance(shown.rev));
+        context.delete(at::InstanceTimer { rev: shown.rev });
+        context.delete(at::Instance { name });
+        all.instances -= 1;
+        row.instances -= 1;
+        row.healthy -= u32::from(shown.health.is_healthy());
+    }
+    if let Some(new @ InstanceRow { shown, ttl }) = after {
+        if row.instances >= INSTANCES_MAX || all.instances >= ALL_INSTANCES_MAX {
+            let (instances_max, all_max) = (INSTANCES_MAX, ALL_INSTANCES_MAX);
+            return Err(Refusal::TooManyInstances { instances_max, all_max }.into());
+        }
+        timers::set(context, ttl.expires_ms, Expiring::Instance(shown.rev))?;
+        let timer = InstanceTimerRow { name: name.to_owned() };
+        context.put(at::InstanceTimer { rev: shown.rev }, &timer);
+        context.put(at::Instance { name }, new);
+        all.instances += 1;
+        row.instances += 1;
+        row.healthy += u32::from(shown.health.is_healthy());
+    }
+    row.rev = context.rev;
+    if row.instances == 0 {
+        all.emptied = context.rev;
+        context.delete(at::Service { name: service });
+    } else {
+        context.put(at::Service { name: service }, &row);
+    }
+    context.put(at::Services {}, &all);
+    context.wake(Topic::service(service));
+    let (service, instance) = (service.to_owned(), instance.to_owned());
+    Ok(changes::name(context, Named::Service { service, instance })?)
+}
+
+fn counts<V: View>(context: &Context<'_, V>, name: &str) -> Result<(ServiceRow, ServicesRow), Fatal> {
+    let read = context.read();
+    let (one, all) = (read.row(at::Service { name })?, read.row(at::Services {})?);
+    Ok((one.unwrap_or_default(), all.unwrap_or_default()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_is_a_host_and_a_port_and_nothing_else() {
+        for address in ["10.0.0.5:8080", "orders_1.internal:1", "[2001:db8::5]:65535"] {
+            assert_eq!(check_address(address), Ok(()), "{address}");
+        }
+        let long = format!("{}:80", "a".repeat(254));
+        for address in [
+            "", "a", ":80", "a:", "a:0", "a:+80", "a:65536", "::1:80", "[a]:80", "a b:80", "a\n:80", "a:80 b", &long,
+        ] {
+            assert!(check_address(address).is_err(), "{address:?}");
+        }
+    }
+}

@@ -1,0 +1,299 @@
+//! Transactions: conditions, and ordinary commands that are applied all or not at all.
+//!
+//! - A transaction is one command of the log, so apply takes all of it back if an operation is refused, and no read sees a part.
+//! - Each operation that changes something has a revision of its own. To feeds, the journal and the audit it looks like a
+//!   command that was sent alone.
+//! - The envelope's key and `If-Lock` belong to the whole. The lock is checked once, before the first operation.
+
+use bincode::{Decode, Encode};
+
+use crate::apply::{Again, Context, Done, Replay, Response, Rules, Traits};
+use crate::command::{Caller, Command, Patch};
+use crate::ids::{Revision, Seq};
+use crate::keys::at;
+use crate::limits::BATCH_MESSAGES_MAX;
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::rows::Decided;
+use crate::version::BUS;
+use crate::view::View;
+use crate::{audit, locks, names, records};
+
+pub const CONDITIONS_MAX: usize = 128;
+/// Of each branch.
+pub const OPERATIONS_MAX: usize = 128;
+/// Operations that stand for election, of each branch: each answers with the whole election, which may have 400 KiB,
+/// and all answers must fit into one frame between nodes.
+pub const CANDIDACIES_MAX: usize = 4;
+
+/// For admins and services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Transact {
+    pub conditions: Vec<Condition>,
+    /// What is done if all conditions hold. See [`is_allowed`].
+    pub then: Vec<Command>,
+    pub otherwise: Vec<Command>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Condition {
+    pub subject: Subject,
+    /// Its last change. None: it must be absent.
+    pub rev: Option<Revision>,
+}
+
+/// What a condition is about. Tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum Subject {
+    Record {
+        collection: String,
+        key: String,
+    },
+    User {
+        user: String,
+    },
+    Room {
+        room: String,
+    },
+    Message {
+        room: String,
+        seq: Seq,
+    },
+    /// It counts as absent while nobody holds it.
+    Lock {
+        lock: String,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Transacted {
+    /// All conditions held, and the results are those of `then`.
+    pub succeeded: bool,
+    /// One for each operation of the branch.
+    pub results: Vec<Response>,
+    /// The last change, or the store's revision if nothing changed.
+    pub rev: Revision,
+    /// What an idempotency record keeps of each result. Empty without a key.
+    kept: Vec<Decided>,
+}
+
+/// Whether a command may be an operation of a transaction. Each of these takes an idempotency key.
+pub fn is_allowed(command: &Command) -> bool {
+    match command {
+        Command::CreateUser(it) => it.password_hash.is_none(),
+        Command::UpdateUser(it) => it.password_hash == Patch::Keep,
+        Command::AcquireLock(it) => it.wait_ms == 0,
+        Command::ShareLock(it) => it.asked.wait_ms == 0,
+        Command::CreateRoom(_)
+        | Command::UpdateRoom(_)
+        | Command::OpenDirect(_)
+        | Command::PutMember(_)
+        | Command::RemoveMember(_)
+        | Command::BanUser(_)
+        | Command::Invite(_)
+        | Command::MuteRoom(_)
+        | Command::SendMessages(_)
+        | Command::EditMessage(_)
+        | Command::RedactMessage(_)
+        | Command::RedactAllOf(_)
+        | Command::PinMessage(_)
+        | Command::React(_)
+        | Command::ReportMessage(_)
+        | Command::CloseReport(_)
+        | Command::PutData(_)
+        | Command::BlockUser(_)
+        | Command::LinkIdentity(_)
+        | Command::UnlinkIdentity(_)
+        | Command::PutDevice(_)
+        | Command::PutNotifications(_)
+        | Command::RenewLock(_)
+        | Command::ReleaseLock(_)
+        | Command::BreakLock(_)
+        | Command::PutRecord(_)
+        | Command::DeleteRecord(_)
+        | Command::PutInstance(_)
+        | Command::DeleteInstance(_)
+        | Command::PutCandidate(_)
+        | Command::DeleteCandidate(_) => true,
+        _ => false,
+    }
+}
+
+/// How a refusal names an operation: `then[0]` is the first one.
+pub fn operation_name(succeeded: bool, index: usize) -> String {
+    format!("{}[{index}]", if succeeded { "then" } else { "else" })
+}
+
+impl Rules for Transact {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: true,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        check_count("conditions", self.conditions.len(), CONDITIONS_MAX)?;
+        for (index, condition) in self.conditions.iter().enumerate() {
+            let checked = condition.subject.check();
+            checked.map_err(|wrong| within(&format!("if[{index}]"), wrong))?;
+        }
+        check_branch(true, &mut self.then)?;
+        check_branch(false, &mut self.otherwise)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Transacted>, Stop> {
+        context.who.check_bus()?;
+        context.check_conditions(None)?;
+        context.drop_conditions();
+        // A condition may find that something has expired. No later read may find it alive.
+        context.keep_clock();
+        let mut succeeded = true;
+        for condition in &self.conditions {
+            succeeded = succeeded && condition.holds(&context.read(), context.now_ms())?;
+        }
+        let operations = if succeeded { self.then } else { self.otherwise };
+        let (mut results, mut kept) = (Vec::with_capacity(operations.len()), Vec::new());
+        for (index, operation) in operations.into_iter().enumerate() {
+            let (result, decided) = run(context, operation).map_err(|stop| in_operation(succeeded, index, stop))?;
+            results.push(result);
+            kept.extend(decided);
+        }
+        Ok(Done::new(Transacted {
+            succeeded,
+            results,
+            rev: context.system.revision,
+            kept,
+        }))
+    }
+}
+
+impl Again for Transact {
+    fn keep(answer: &Transacted, _now_ms: u64) -> Decided {
+        Decided::Transacted {
+            succeeded: answer.succeeded,
+            kept: answer.kept.clone(),
+            rev: answer.rev,
+        }
+    }
+
+    /// Each operation answers as it would if it came again alone.
+    fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Transacted, Stop> {
+        let Decided::Transacted { succeeded, kept, rev } = kept else {
+            return Err(Refusal::KeyUsed.into());
+        };
+        let operations = if succeeded { &self.then } else { &self.otherwise };
+        if operations.len() != kept.len() {
+            return Err(Refusal::KeyUsed.into());
+        }
+        let mut results = Vec::with_capacity(kept.len());
+        for (index, (operation, decided)) in operations.iter().zip(&kept).enumerate() {
+            let result = operation.again(decided.clone(), now);
+            results.push(result.map_err(|stop| in_operation(succeeded, index, stop))?);
+        }
+        Ok(Transacted {
+            succeeded,
+            results,
+            rev,
+            kept,
+        })
+    }
+}
+
+impl Subject {
+    fn check(&self) -> Result<(), Rejection> {
+        match self {
+            Subject::Record { collection, key } => records::check_path(collection, key),
+            Subject::User { user } => names::check("user", user),
+            Subject::Room { room } | Subject::Message { room, .. } => names::check("room", room),
+            Subject::Lock { lock } => names::check("lock", lock),
+        }
+    }
+}
+
+impl Condition {
+    /// Whoever may use the bus reads every room, so a condition tells the caller nothing secret.
+    fn holds<V: View>(&self, read: &Reader<'_, V>, now_ms: u64) -> Result<bool, Fatal> {
+        let found = match &self.subject {
+            Subject::Record { collection, key } => records::find(read, collection, key, now_ms)?.map(|it| it.rev),
+            Subject::User { user } => match read.user_named(user)? {
+                Some(named) => Some(read.user(named.id)?.rev),
+                None => None,
+            },
+            Subject::Room { room } => match read.room_named(room)? {
+                Some(named) => Some(read.tail(named.room)?.rev),
+                None => None,
+            },
+            Subject::Message { room, seq } => match read.room_named(room)?.map(|named| named.room) {
+                Some(room) => read.row(at::Message { room, seq: *seq })?.map(|row| row.rev),
+                None => None,
+            },
+            Subject::Lock { lock } => return locks::is_at(read, lock, self.rev, now_ms),
+        };
+        Ok(found == self.rev)
+    }
+}
+
+/// Runs one operation, and ends its revision.
+fn run<V: View>(context: &mut Context<'_, V>, operation: Command) -> Result<(Response, Option<Decided>), Stop> {
+    // An earlier operation may have given the caller another name or role.
+    if !context.who.is_root() {
+        let caller = match context.who.session {
+            Some((token, _)) => Caller::Session(token),
+            None => Caller::User(context.who.name.clone()),
+        };
+        context.who = context.read().who(&caller, context.now_ms())?;
+    }
+    let audit = audit::Pending::of(&context.read(), &context.who, &context.request_id, &operation)?;
+    let before = context.system.revision;
+    let ran = context.run(operation, context.key.is_some())?;
+    context.next_revision();
+    let rev = context.system.revision;
+    if let Some(audit) = audit.filter(|_| rev > before) {
+        audit.write(context.state, context.space, (rev, context.wall_ms), &ran.response)?;
+    }
+    Ok((ran.response, ran.kept))
+}
+
+fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejection> {
+    check_count("operations", operations.len(), OPERATIONS_MAX)?;
+    let candidacies = operations.iter().filter(|it| matches!(it, Command::PutCandidate(_)));
+    check_count("operations that put a candidate", candidacies.count(), CANDIDACIES_MAX)?;
+    let messages = operations.iter().map(|operation| match operation {
+        Command::SendMessages(send) => send.messages.len(),
+        _ => 0,
+    });
+    let messages: usize = messages.sum();
+    for (index, operation) in operations.iter_mut().enumerate() {
+        let checked = match is_allowed(operation) {
+            true => operation.check(),
+            false => Err(Rejection::new(Code::BadRequest, "a transaction cannot do this")),
+        };
+        checked.map_err(|wrong| within(&operation_name(succeeded, index), wrong))?;
+    }
+    // So that it takes no longer than the largest batch.
+    check_count("messages", messages, BATCH_MESSAGES_MAX)
+}
+
+fn check_count(what: &str, count: usize, max: usize) -> Result<(), Rejection> {
+    if count > max {
+        let detail = format!("a transaction has at most {max} {what}, this one has {count}");
+        return Err(Rejection::new(Code::BadRequest, detail));
+    }
+    Ok(())
+}
+
+fn within(part: &str, wrong: Rejection) -> Rejection {
+    Rejection::new(wrong.code, format!("{part}: {}", wrong.detail))
+}
+
+fn in_operation(succeeded: bool, index: usize, stop: Stop) -> Stop {
+    match stop {
+        Stop::Refused(refusal) => Stop::Refused(Refusal::InOperation {
+            succeeded,
+            index: index as u32,
+            refusal: Box::new(refusal),
+        }),
+        fatal @ Stop::Fatal(_) => fatal,
+    }
+}

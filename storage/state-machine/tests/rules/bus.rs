@@ -1,0 +1,316 @@
+//! Records, services, elections and transactions in scripts; and what scripts cannot show of them: bounds, who is woken, the
+//! stored clock, and a restore.
+
+use quorate_state_machine::apply::Response;
+use quorate_state_machine::elections::CANDIDATES_MAX;
+use quorate_state_machine::keys::Key;
+use quorate_state_machine::query::{Standing, standing};
+use quorate_state_machine::services::INSTANCES_MAX;
+use quorate_state_machine::{
+    BreakLock, Caller, Code, Command, Condition, DeleteCandidate, DeleteInstance, DeleteRecord, Election, EntryMeta,
+    GetElection, GetFullLock, GetRecord, GetService, Health, Instance, ListRecords, ListServices, Outcome,
+    PutCandidate, PutInstance, PutRecord, Record, Revision, Seq, SpaceId, Subject, Topic, Transact, Transacted,
+};
+
+use crate::line::Part;
+use crate::new_life::begin_anew;
+use crate::scripts::{envelope, word};
+use crate::show::{self, optional, quoted, token};
+use crate::world::World;
+
+pub(crate) fn command(verb: &str, part: &mut Part) -> Option<Command> {
+    Some(match verb {
+        "put-record" => Command::PutRecord(PutRecord {
+            collection: word(part),
+            key: word(part),
+            value: word(part),
+            ttl_ms: part.number("ttl"),
+        }),
+        "delete-record" => Command::DeleteRecord(DeleteRecord {
+            collection: word(part),
+            key: word(part),
+        }),
+        "register" => Command::PutInstance(PutInstance {
+            service: word(part),
+            instance: word(part),
+            address: word(part),
+            ttl_ms: part.number("ttl").unwrap_or(1000),
+            health: match part.take("health").as_deref() {
+                None => Health::Passing,
+                Some("warning") => Health::Warning,
+                Some(_) => Health::Critical,
+            },
+            attributes: part.take("attributes"),
+        }),
+        "deregister" => Command::DeleteInstance(DeleteInstance {
+            service: word(part),
+            instance: word(part),
+        }),
+        "stand" => Command::PutCandidate(PutCandidate {
+            election: word(part),
+            id: word(part),
+            ttl_ms: part.number("ttl").unwrap_or(1000),
+            data: part.take("data"),
+        }),
+        "withdraw" => Command::DeleteCandidate(DeleteCandidate {
+            election: word(part),
+            id: word(part),
+        }),
+        "break" => Command::BreakLock(BreakLock {
+            lock: word(part),
+            reason: word(part),
+        }),
+        _ => return None,
+    })
+}
+
+/// `txn | if record stock tea rev=3 | if user ada | put-record … | else | send …`. A condition without `rev` means absent.
+pub(crate) fn transact(parts: &mut [Part], parse: impl Fn(&str, &mut Part) -> Command) -> Command {
+    let (mut conditions, mut branches) = (Vec::new(), vec![Vec::new()]);
+    for part in parts {
+        match word(part).as_str() {
+            "if" => conditions.push(Condition {
+                subject: subject(part),
+                rev: part.number("rev").map(Revision),
+            }),
+            "else" => branches.push(Vec::new()),
+            verb => branches.last_mut().unwrap().push(parse(verb, part)),
+        }
+    }
+    Command::Transact(Transact {
+        conditions,
+        then: branches.remove(0),
+        otherwise: branches.pop().unwrap_or_default(),
+    })
+}
+
+fn subject(part: &mut Part) -> Subject {
+    match word(part).as_str() {
+        "record" => Subject::Record {
+            collection: word(part),
+            key: word(part),
+        },
+        "user" => Subject::User { user: word(part) },
+        "room" => Subject::Room { room: word(part) },
+        "message" => Subject::Message {
+            room: word(part),
+            seq: Seq(word(part).parse().unwrap()),
+        },
+        "lock" => Subject::Lock { lock: word(part) },
+        other => panic!("{other} is no subject"),
+    }
+}
+
+pub(crate) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
+    Some(match verb {
+        "record" => {
+            let (collection, key) = (word(part), word(part));
+            let answered = world.query(caller, GetRecord { collection, key });
+            show::answer(&answered, |found| vec![record(found)])
+        }
+        "records" => {
+            let asked = ListRecords {
+                collection: word(part),
+                prefix: part.take("prefix").unwrap_or_default(),
+                after: part.take("after"),
+                limit: part.number("limit").unwrap_or(50) as u32,
+            };
+            show::answer(&world.query(caller, asked), |list| show::list(list, record))
+        }
+        "service" => {
+            let asked = GetService {
+                service: word(part),
+                healthy: part.take("healthy").map(|healthy| healthy.parse().unwrap()),
+            };
+            show::answer(&world.query(caller, asked), |found| {
+                let instances = found.instances.iter().map(instance);
+                instances.chain([format!("rev={}", found.rev)]).collect()
+            })
+        }
+        "services" => {
+            let (after, limit) = (part.take("after"), part.number("limit").unwrap_or(50) as u32);
+            show::answer(&world.query(caller, ListServices { after, limit }), |list| {
+                show::list(list, |it| format!("{} {} of {}", it.service, it.healthy, it.instances))
+            })
+        }
+        "election" => {
+            let answered = world.query(caller, GetElection { election: word(part) });
+            show::answer(&answered, |found| vec![election(found)])
+        }
+        "full-lock" => show::answer(&world.query(caller, GetFullLock { lock: word(part) }), |full| {
+            let mut line = show::lock(&full.lock);
+            optional(
+                &mut line,
+                "modes",
+                (!full.modes.is_empty()).then(|| format!("{:?}", full.modes)),
+            );
+            optional(&mut line, "sharers", Some(full.sharer_count));
+            optional(&mut line, "broken", full.broken.as_ref().map(|it| format!("{it:?}")));
+            let sharers = full.sharers.iter();
+            let sharers = sharers.map(|it| format!("{} token={} expires={}", it.owner, token(it.token), it.expires_ms));
+            [line].into_iter().chain(sharers).collect()
+        }),
+        _ => return None,
+    })
+}
+
+pub(crate) fn record(it: &Record) -> String {
+    let mut line = format!(
+        "{} {} = {} rev={}",
+        it.collection,
+        quoted(&it.key),
+        quoted(&it.value),
+        it.rev
+    );
+    optional(&mut line, "expires", it.ttl.map(|ttl| ttl.expires_ms));
+    line
+}
+
+pub(crate) fn instance(it: &Instance) -> String {
+    let mut line = format!("{} at {} {:?} rev={}", it.instance, it.address, it.health, it.rev);
+    optional(&mut line, "attributes", it.attributes.as_ref());
+    line
+}
+
+pub(crate) fn election(it: &Election) -> String {
+    let mut line = format!("election {} rev={}", it.election, it.rev);
+    if let Some(leader) = &it.leader {
+        line += &format!(" led by {} token={}", leader.id, token(leader.token));
+        optional(&mut line, "data", leader.data.as_ref());
+    }
+    let candidates = it.candidates.iter();
+    line.extend(candidates.map(|candidate| format!(" {}@{}", candidate.id, candidate.ttl.expires_ms)));
+    line
+}
+
+pub(crate) fn transacted(done: &Transacted) -> String {
+    let results: Vec<String> = done.results.iter().map(show::response).collect();
+    let branch = if done.succeeded { "then" } else { "else" };
+    format!("{branch} rev={} [{}]", done.rev, results.join(" | "))
+}
+
+/// A store that has the bus.
+pub(crate) fn world() -> World {
+    let mut world = World::default();
+    run(&mut world, 0, "raise-version 4").response.unwrap();
+    world
+}
+
+pub(crate) fn run(world: &mut World, elapsed_ms: u64, line: &str) -> Outcome {
+    world.apply(EntryMeta { elapsed_ms, wall_ms: 0 }, &envelope(line))
+}
+
+pub(crate) fn stands(world: &World) -> Standing {
+    standing(&world.memory, SpaceId::MAIN).unwrap()
+}
+
+/// Returns the topics that were woken.
+pub(crate) fn sweep(world: &mut World, at_ms: u64) -> Vec<Topic> {
+    let mut topics = Vec::new();
+    while stands(world).next_expiry_ms.is_some_and(|next_ms| next_ms <= at_ms) {
+        topics.extend(run(world, at_ms, "tick").topics);
+    }
+    topics
+}
+
+pub(crate) fn count(world: &World, wanted: impl Fn(Key<'_>) -> bool) -> usize {
+    let view = world.memory.snapshot();
+    view.iter()
+        .filter(|(key, _)| wanted(Key::decode(key).unwrap().1))
+        .count()
+}
+
+#[test]
+fn a_heartbeat_stores_the_clock_and_wakes_nobody() {
+    for (put, topic) in [
+        ("register orders a h:1", Topic::service("orders")),
+        ("stand billing a", Topic::election("billing")),
+    ] {
+        let mut world = world();
+        assert_eq!(run(&mut world, 0, put).topics, [topic]);
+        let beat = run(&mut world, 500, &format!("{put} ttl=200"));
+        assert_eq!(
+            (beat.revision, beat.topics, beat.touched),
+            (Revision(1), vec![], vec![])
+        );
+        let now = stands(&world);
+        assert_eq!((now.elapsed_ms, now.next_expiry_ms), (500, Some(700)), "{put}");
+        assert_eq!(sweep(&mut world, 700), [topic]);
+        assert_eq!(count(&world, |key| matches!(key, Key::Expiry(_))), 0);
+    }
+}
+
+#[test]
+fn a_value_has_64_kib() {
+    let put = |bytes: usize| {
+        let line = format!(r#"put-record a b "\"{}\"""#, "x".repeat(bytes - 2));
+        run(&mut world(), 0, &line).response
+    };
+    put(65_536).unwrap();
+    assert_eq!(put(65_537).unwrap_err().code, Code::TooLarge);
+}
+
+#[test]
+fn instances_and_candidates_are_bounded() {
+    type Line = fn(u32) -> String;
+    let puts: [(Line, u32); 2] = [
+        (|n| format!("register orders {n} h:1"), INSTANCES_MAX),
+        (|n| format!("stand billing {n}"), CANDIDATES_MAX),
+    ];
+    for (put, max) in puts {
+        let mut world = world();
+        let all: Vec<_> = (0..max).map(|n| envelope(&put(n))).collect();
+        let outcomes = world.entry(EntryMeta::default(), &all);
+        assert!(outcomes.iter().all(|outcome| outcome.response.is_ok()));
+        let refused = run(&mut world, 0, &put(max)).response.unwrap_err();
+        assert_eq!(refused.code, Code::RateLimited);
+        // Those that are there go on, and those that expire make room.
+        run(&mut world, 500, &put(0)).response.unwrap();
+        sweep(&mut world, 1000);
+        run(&mut world, 1000, &put(max)).response.unwrap();
+        assert_eq!(count(&world, |key| matches!(key, Key::Expiry(_))), 2);
+    }
+}
+
+#[test]
+fn after_a_restore_records_still_expire_and_nobody_leads() {
+    let mut old = world();
+    // More than one batch of the restore.
+    let all: Vec<_> = (0..1100)
+        .map(|n| envelope(&format!("put-record carts {n} 1 ttl={}", 5000 - n)))
+        .collect();
+    old.entry(EntryMeta::default(), &all);
+    for line in [
+        "put-record carts kept 1",
+        "register orders a h:1",
+        "stand billing a",
+        "share files a",
+    ] {
+        run(&mut old, 0, line).response.unwrap();
+    }
+    let mut world = begin_anew(&old, 1_800_000_000_000_000);
+    assert_eq!(stands(&world).next_expiry_ms, Some(3901));
+    let ended = |key: Key<'_>| {
+        let name = format!("{key:?}");
+        ["Service", "Instance", "Election", "Candidate", "Sharer"]
+            .iter()
+            .any(|kind| name.contains(kind))
+    };
+    assert_eq!((count(&old, ended), count(&world, ended)), (12, 0));
+
+    let records = |world: &World| count(world, |key| matches!(key, Key::Record(_)));
+    sweep(&mut world, 4000);
+    assert_eq!(records(&world), 1001);
+    sweep(&mut world, 5000);
+    assert_eq!(records(&world), 1);
+    assert_eq!(
+        count(&world, |key| matches!(key, Key::Expiry(_) | Key::RecordTimer(_))),
+        0
+    );
+
+    let leader = |outcome: Outcome| match outcome.response.unwrap() {
+        Response::Election(election) => election.leader.unwrap().token,
+        other => panic!("{other:?}"),
+    };
+    assert!(leader(run(&mut world, 5000, "stand billing a")) > leader(run(&mut old, 0, "stand billing a")));
+}
