@@ -40,8 +40,29 @@ pub(crate) struct Words<'a> {
     last: Class,
 }
 
-impl TokenStream for Words<'_> {
-    fn advance(&mut self) -> bool {
+impl Words<'_> {
+    /// Takes the next word byte by byte, if it and the characters around it are ASCII. That is much cheaper.
+    fn advance_in_ascii(&mut self) -> bool {
+        let (token, bytes) = (&mut *self.token, self.text.as_bytes());
+        let run_end = |from: usize, is_letter: bool| {
+            let ends = |byte: &u8| !byte.is_ascii() || byte.is_ascii_alphanumeric() != is_letter;
+            bytes[from..].iter().position(ends).map_or(bytes.len(), |at| from + at)
+        };
+        let start = run_end(token.offset_to, false);
+        let end = run_end(start, true);
+        if start == end || bytes.get(end).is_some_and(|byte| !byte.is_ascii()) {
+            return false;
+        }
+        token.text.clear();
+        token.text.push_str(&self.text[start..end.min(start + WORD_BYTES_MAX)]);
+        token.text.make_ascii_lowercase();
+        (token.offset_from, token.offset_to) = (start, end);
+        token.position = token.position.wrapping_add(1);
+        self.last = Class::Letter;
+        true
+    }
+
+    fn advance_in_any_script(&mut self) -> bool {
         let token = &mut *self.token;
         let from = token.offset_to;
         let mut rest = self.text[from..]
@@ -67,6 +88,12 @@ impl TokenStream for Words<'_> {
         token.position = token.position.wrapping_add(1 + usize::from(is_apart));
         self.last = kind;
         true
+    }
+}
+
+impl TokenStream for Words<'_> {
+    fn advance(&mut self) -> bool {
+        self.advance_in_ascii() || self.advance_in_any_script()
     }
 
     fn token(&self) -> &Token {
@@ -155,4 +182,26 @@ fn fold_beyond_ascii(c: char, word: &mut String) {
             }
         }
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Otherwise an index would not find what it was made of before, or a word beside an accent.
+    #[test]
+    fn the_way_for_ascii_gives_the_same_words() {
+        let long = "Z".repeat(WORD_BYTES_MAX + 1);
+        let pieces = ["", "a", "B7", " ", ", ", "é", "\u{301}", "北", "—", &long];
+        for number in 0..pieces.len().pow(4) {
+            let piece = |place: u32| pieces[number / pieces.len().pow(place) % pieces.len()];
+            let text: String = (0..4).map(piece).collect();
+            let (mut splitter, mut expected) = (Splitter::default(), Vec::new());
+            let mut stream = splitter.token_stream(&text);
+            while stream.advance_in_any_script() {
+                expected.push(stream.token().clone());
+            }
+            assert_eq!(words(&text), expected, "{text:?}");
+        }
+    }
 }
