@@ -1,0 +1,416 @@
+//! The change feed: every change of the store in one order, for the services around a chat.
+//!
+//! It reads the journal, which names what was touched and holds no content. An [`Item`] is one such name, small enough for a
+//! consumer group to keep. [`ShowChanges`] adds the present content.
+
+mod shown;
+
+use std::collections::BTreeSet;
+
+use bincode::{Decode, Encode};
+
+pub use self::shown::{Content, ShowChanges, Shown};
+use crate::apply::Context;
+use crate::consumers::{DELIVERIES_MAX, QueueRefusal, check_within};
+use crate::event::EventBody;
+use crate::ids::{Position, Revision, RoomId, Seq};
+use crate::journal::{self, Touched};
+use crate::keys::{Group, Place, at};
+use crate::query::{Ask, State};
+use crate::read::Reader;
+use crate::refusal::Refusal;
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::rows::{FeedRow, SystemRow};
+use crate::version::BUS;
+use crate::view::View;
+use crate::{names, news};
+
+/// Revisions that one question looks through. The answer then says that there is more.
+const LOOKED_MAX: usize = 4096;
+/// Revisions that are read from the journal at a time.
+const STEP: usize = 64;
+
+macro_rules! kinds {
+    ($($kind:ident = $name:literal,)*) => {
+        /// What kind of change it is. Tags are never reused: new kinds go to the end.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+        pub enum ChangeKind {
+            $($kind,)*
+        }
+
+        impl ChangeKind {
+            pub const ALL: &[ChangeKind] = &[$(ChangeKind::$kind),*];
+
+            /// The event's name in the API.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(ChangeKind::$kind => $name,)*
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    Message = "message",
+    Edit = "edit",
+    Redact = "redact",
+    Reaction = "reaction",
+    Pin = "pin",
+    Member = "member",
+    Room = "room",
+    RoomDeleted = "room_deleted",
+    Receipt = "receipt",
+    User = "user",
+    Account = "account",
+    Report = "report",
+    Files = "files",
+    Record = "record",
+    Lock = "lock",
+    Election = "election",
+    Service = "service",
+}
+
+impl ChangeKind {
+    pub fn named(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.name() == name)
+    }
+}
+
+/// One change without its content. A batch is an item for each message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Item {
+    /// A reader who has seen it goes on here. No other change has this position.
+    pub position: Position,
+    pub kind: ChangeKind,
+    touched: Touched,
+}
+
+impl Item {
+    /// None: it happened outside rooms.
+    pub fn room(&self) -> Option<RoomId> {
+        room_of(self.touched)
+    }
+}
+
+fn room_of(touched: Touched) -> Option<RoomId> {
+    match touched {
+        Touched::Messages { room, .. }
+        | Touched::Edited { room, .. }
+        | Touched::Redacted { room, .. }
+        | Touched::InRoom { room }
+        | Touched::Room { room }
+        | Touched::RoomDeleted { room }
+        | Touched::Receipt { room, .. } => Some(room),
+        _ => None,
+    }
+}
+
+/// Which changes a reader wants.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Wanted {
+    pub room: Option<String>,
+    /// None: all kinds, also those of later releases.
+    pub events: Option<BTreeSet<ChangeKind>>,
+}
+
+impl Wanted {
+    pub(crate) fn check(&self) -> Result<(), Rejection> {
+        self.room.as_ref().map_or(Ok(()), |room| names::check("room", room))
+    }
+
+    /// Looks the room up. A later room of the same name is another room.
+    pub(crate) fn filter<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Filter, Stop> {
+        let room = self.room.as_ref().map(|name| read.room_in_path(name)).transpose()?;
+        Ok(Filter {
+            room: room.map(|found| found.room),
+            wanted: self,
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct Filter {
+    pub(crate) room: Option<RoomId>,
+    pub(crate) wanted: Wanted,
+}
+
+impl Filter {
+    pub(crate) fn admits(&self, item: &Item) -> bool {
+        self.admits_room(item.touched) && self.admits_kind(item.kind)
+    }
+
+    fn admits_room(&self, touched: Touched) -> bool {
+        self.room.is_none() || self.room == room_of(touched)
+    }
+
+    fn admits_kind(&self, kind: ChangeKind) -> bool {
+        self.wanted.events.as_ref().is_none_or(|events| events.contains(&kind))
+    }
+}
+
+/// Where a reader begins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum Start {
+    Now,
+    /// With the oldest change that is kept.
+    Oldest,
+    After(Position),
+}
+
+impl Start {
+    /// Refuses a position that the journal does not reach back to. One that is ahead of this state is let through.
+    pub(crate) fn position<V: View + ?Sized>(self, read: &Reader<'_, V>, system: &SystemRow) -> Result<Position, Stop> {
+        let (needed, version) = (BUS, read.version()?);
+        let oldest = journal::start(read.view, read.space)?.ok_or(Refusal::VersionTooLow { needed, version })?;
+        let position = match self {
+            Start::Now => return Ok(Position::after(system.epoch, read.space, system.revision)),
+            Start::Oldest => return Ok(Position::after(system.epoch, read.space, oldest)),
+            Start::After(position) => position,
+        };
+        if (position.epoch, position.space) != (system.epoch, read.space) {
+            return Err(Refusal::OtherEpoch { position }.into());
+        }
+        if whole_before(position).revision < oldest {
+            return Err(QueueRefusal::ChangesGone { position }.into());
+        }
+        Ok(position)
+    }
+}
+
+/// The end of the last revision that a reader at the position has seen completely.
+fn whole_before(position: Position) -> Position {
+    let back = u64::from(position.index != Position::WHOLE);
+    let revision = Revision(position.revision.0.saturating_sub(back));
+    Position::after(position.epoch, position.space, revision)
+}
+
+/// How far a walk through the journal came.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Walked {
+    /// Never beyond what the journal has: inside apply, it lacks the commands of the present entry.
+    pub(crate) next: Position,
+    /// It stopped before the journal's end.
+    pub(crate) more: bool,
+    /// When the first revision after the start was made, on the replicated clock.
+    pub(crate) first_at_ms: Option<u64>,
+}
+
+/// Shows the wanted changes after a position to `visit`, until that answers false or `looked_max` revisions were looked at.
+/// None: the journal does not reach back to the position.
+pub(crate) fn walk<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (after, filter): (Position, &Filter),
+    looked_max: usize,
+    mut visit: impl FnMut(Item) -> bool,
+) -> Result<Option<Walked>, Fatal> {
+    let mut walked = Walked {
+        next: after,
+        more: true,
+        first_at_ms: None,
+    };
+    let mut looked = 0;
+    while looked < looked_max {
+        let Some(changes) = journal::after(read.view, read.space, whole_before(walked.next), STEP)? else {
+            return Ok(None);
+        };
+        let is_last = changes.len() < STEP;
+        looked += changes.len();
+        for change in changes {
+            walked.first_at_ms.get_or_insert(change.at_ms);
+            let whole = Position::after(after.epoch, after.space, change.rev);
+            let seen = if change.rev == after.revision { after.index } else { 0 };
+            if let Some(next) = walk_revision(read, (whole, seen), &change.touched, filter, &mut visit)? {
+                return Ok(Some(Walked { next, ..walked }));
+            }
+            walked.next = whole;
+        }
+        if is_last {
+            walked.more = false;
+            break;
+        }
+    }
+    Ok(Some(walked))
+}
+
+/// The position at which `visit` stopped, if it did. Positions count as those of feeds do.
+fn walk_revision<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    (whole, seen): (Position, u32),
+    parts: &[Touched],
+    filter: &Filter,
+    visit: &mut impl FnMut(Item) -> bool,
+) -> Result<Option<Position>, Fatal> {
+    let all: u32 = parts.iter().map(news::units).sum();
+    let mut end = 0;
+    for &part in parts {
+        let begin = end;
+        end += news::units(&part);
+        if end <= seen || !filter.admits_room(part) {
+            continue;
+        }
+        let Some(kind) = kind_of(read, whole.revision, part)?.filter(|kind| filter.admits_kind(*kind)) else {
+            continue;
+        };
+        let first_index = match part {
+            Touched::Messages { .. } => begin.max(seen) + 1,
+            _ => end,
+        };
+        for index in first_index..=end {
+            let touched = match part {
+                Touched::Messages { room, first, .. } => {
+                    let seq = Seq(first.0 + u64::from(index - begin - 1));
+                    let (first, last) = (seq, seq);
+                    Touched::Messages { room, first, last }
+                }
+                other => other,
+            };
+            let position = if index == all {
+                whole
+            } else {
+                Position { index, ..whole }
+            };
+            if !visit(Item {
+                position,
+                kind,
+                touched,
+            }) {
+                return Ok(Some(position));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// None: the feed does not tell of it, or another part of the same change does.
+fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched) -> Result<Option<ChangeKind>, Fatal> {
+    Ok(Some(match part {
+        Touched::Messages { .. } => ChangeKind::Message,
+        Touched::Edited { .. } => ChangeKind::Edit,
+        Touched::Redacted { .. } => ChangeKind::Redact,
+        Touched::InRoom { room } => match read.row(at::Feed { room, rev, index: 0 })? {
+            Some(FeedRow {
+                body: EventBody::Reaction { .. },
+            }) => ChangeKind::Reaction,
+            Some(FeedRow {
+                body: EventBody::Pin { .. },
+            }) => ChangeKind::Pin,
+            Some(_) => ChangeKind::Member,
+            // Its kind went with its room, or it only began a redaction of many messages, which are told one by one.
+            None => return Ok(None),
+        },
+        Touched::Room { .. } => ChangeKind::Room,
+        Touched::RoomDeleted { .. } => ChangeKind::RoomDeleted,
+        Touched::Receipt { .. } => ChangeKind::Receipt,
+        Touched::User { .. } => ChangeKind::User,
+        Touched::Session { .. } | Touched::Data { .. } | Touched::Invitation { .. } => ChangeKind::Account,
+        Touched::Report { .. } => ChangeKind::Report,
+        Touched::Files => ChangeKind::Files,
+        Touched::Lock { .. } => ChangeKind::Lock,
+        Touched::Named { index } => match read.must(at::Named { rev, index })?.named {
+            Named::Record { .. } => ChangeKind::Record,
+            Named::Service { .. } => ChangeKind::Service,
+            Named::Election { .. } => ChangeKind::Election,
+            Named::DeletedRoom { .. } => return Ok(None),
+        },
+        Touched::Joined { .. } | Touched::Left { .. } | Touched::Unread { .. } | Touched::Audit | Touched::Queues => {
+            return Ok(None);
+        }
+    }))
+}
+
+/// A page of the feed. For admins and services.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListChanges {
+    pub from: Start,
+    pub wanted: Wanted,
+    pub limit: u32,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChangesPage {
+    pub changes: Vec<Shown>,
+    pub next: Position,
+    /// Ask again at once. The page may be empty all the same, if nothing that it looked through was wanted.
+    pub more: bool,
+}
+
+impl Ask for ListChanges {
+    type Answer = ChangesPage;
+
+    fn may_take_long(&self) -> bool {
+        self.from != Start::Now
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.wanted.check()?;
+        check_within("limit", self.limit, 1..=DELIVERIES_MAX)
+    }
+
+    /// A position that is ahead of this state is answered with itself.
+    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<ChangesPage, Stop> {
+        who.check_bus()?;
+        let filter = self.wanted.clone().filter(read)?;
+        let after = self.from.position(read, system)?;
+        let mut items = Vec::new();
+        let walked = walk(read, (after, &filter), LOOKED_MAX, |item| {
+            items.push(item);
+            items.len() < self.limit as usize
+        })?;
+        let (next, more) = walked.map_or((after, false), |walked| (walked.next, walked.more));
+        let changes = shown::show_some(read, system.elapsed_ms, &items)?;
+        let next = match changes.last() {
+            Some(last) if changes.len() < items.len() => last.item.position,
+            _ => next,
+        };
+        let is_at_end = next == Position::after(system.epoch, read.space, system.revision);
+        let more = (more || changes.len() < items.len()) && !is_at_end;
+        Ok(ChangesPage { changes, next, more })
+    }
+}
+
+/// What the journal cannot name by a number. Tags are never reused.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) enum Named {
+    Record { collection: String, key: String },
+    Service { service: String, instance: String },
+    Election { election: String },
+    DeletedRoom { room: String },
+}
+
+/// Kept as long as the journal has its revision.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct NamedRow {
+    named: Named,
+}
+
+/// Names in the journal what the present revision changes.
+pub(crate) fn name<V: View>(context: &mut Context<'_, V>, named: Named) -> Result<(), Fatal> {
+    let rev = context.rev;
+    let range = Group::of::<at::Named>(rev).range(context.space);
+    let index = match context.state.scan(&range.start, &range.end, true, 1)?.pop() {
+        Some((key, _)) => at::Named::decode(&key)?.index + 1,
+        None => 0,
+    };
+    context.put(at::Named { rev, index }, &NamedRow { named });
+    context.touch(Touched::Named { index });
+    Ok(())
+}
+
+/// Keeps the name of the room that the present revision deletes.
+pub(crate) fn name_deleted_room<V: View>(context: &mut Context<'_, V>, room: &str) {
+    if context.version >= BUS {
+        let (rev, named) = (context.rev, Named::DeletedRoom { room: room.to_owned() });
+        context.put(at::Named { rev, index: 0 }, &NamedRow { named });
+    }
+}
+
+/// The journal has forgotten all before this revision.
+pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
+    let from = Group::all::<at::Named>().range(context.space).start;
+    let to = Group::of::<at::Named>(kept_from).range(context.space).start;
+    if !context.state.scan(&from, &to, false, 1)?.is_empty() {
+        context.state.delete_range(from, to);
+    }
+    Ok(())
+}

@@ -1,0 +1,181 @@
+//! The present content of changes.
+
+use super::{Item, Named};
+use crate::entity::User;
+use crate::ids::{Revision, RoomId, UserId};
+use crate::journal::Touched;
+use crate::keys::at;
+use crate::query::{Ask, State, is_long};
+use crate::read::Reader;
+use crate::receipts::MemberReading;
+use crate::records::{self, Record};
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::stream::{RoomChangeBody, told_at};
+use crate::view::View;
+
+/// An answer ends with the change that brings its contents above this.
+const BYTES_MAX: usize = 4 << 20;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Shown {
+    pub item: Item,
+    /// None: it happened outside rooms, or the room's name is not known any more.
+    pub room: Option<String>,
+    pub content: Content,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Content {
+    /// As the room's own stream tells it.
+    InRoom(RoomChangeBody),
+    RoomDeleted(RoomId),
+    Receipt(MemberReading),
+    /// Without the e-mail address.
+    User(Box<User>),
+    UserDeleted(UserId),
+    Account {
+        user: UserId,
+        /// `sessions`, `data` or `invitations`.
+        part: &'static str,
+    },
+    Record(Record),
+    RecordDeleted {
+        collection: String,
+        key: String,
+    },
+    Lock(String),
+    Election(String),
+    Service {
+        service: String,
+        instance: String,
+    },
+    /// The kind of the change says it all.
+    Nothing,
+    /// What the change was about is not kept any more.
+    Gone,
+}
+
+impl Content {
+    /// About, in memory.
+    fn bytes(&self) -> usize {
+        let of = |text: &Option<String>| text.as_ref().map_or(0, String::len);
+        match self {
+            Content::InRoom(
+                RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) | RoomChangeBody::Redacted(message),
+            ) => of(&message.text) + of(&message.attributes) + message.files.0.len(),
+            Content::InRoom(RoomChangeBody::Room(room)) => of(&room.attributes),
+            Content::User(user) => of(&user.attributes),
+            Content::Record(record) => record.value.len(),
+            _ => 0,
+        }
+    }
+}
+
+/// The contents of the items, in their order: of the first one, and of more as long as the answer is below 4 MiB. For admins
+/// and services.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ShowChanges<'a> {
+    pub items: &'a [Item],
+}
+
+impl Ask for ShowChanges<'_> {
+    type Answer = Vec<Shown>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(u32::try_from(self.items.len()).unwrap_or(u32::MAX))
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Vec<Shown>, Stop> {
+        who.check_bus()?;
+        Ok(show_some(read, system.elapsed_ms, self.items)?)
+    }
+}
+
+pub(super) fn show_some<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    now_ms: u64,
+    items: &[Item],
+) -> Result<Vec<Shown>, Fatal> {
+    let (mut shown, mut bytes) = (Vec::with_capacity(items.len()), 0);
+    for &item in items {
+        let rev = item.position.revision;
+        let room = match (item.touched, item.room()) {
+            (Touched::RoomDeleted { .. }, _) => match read.row(at::Named { rev, index: 0 })?.map(|row| row.named) {
+                Some(Named::DeletedRoom { room }) => Some(room),
+                _ => None,
+            },
+            (_, Some(room)) => read.row(at::Room { room })?.map(|row| row.name),
+            (_, None) => None,
+        };
+        let content = match (item.room(), &room) {
+            (Some(id), Some(name)) => in_room(read, rev, item.touched, (id, name))?,
+            (Some(_), None) => None,
+            (None, _) => outside_rooms(read, now_ms, rev, item.touched)?,
+        };
+        let content = content.unwrap_or(Content::Gone);
+        bytes += content.bytes();
+        shown.push(Shown { item, room, content });
+        if bytes >= BYTES_MAX {
+            break;
+        }
+    }
+    Ok(shown)
+}
+
+fn in_room<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    rev: Revision,
+    touched: Touched,
+    (room, name): (RoomId, &str),
+) -> Result<Option<Content>, Fatal> {
+    Ok(match touched {
+        Touched::Messages { first: seq, .. } => read
+            .row(at::Message { room, seq })?
+            .map(|row| Content::InRoom(RoomChangeBody::Message(Box::new(row.entity(name.to_owned(), seq))))),
+        Touched::RoomDeleted { .. } => Some(Content::RoomDeleted(room)),
+        Touched::Receipt { user, .. } => {
+            let Some(row) = read.row(at::User { user })? else {
+                return Ok(None);
+            };
+            let (member, tail) = (read.member(room, user, &row.name)?, read.tail(room)?);
+            member.map(|member| Content::Receipt(MemberReading::of(row.name, &tail, &member)))
+        }
+        _ => told_at(read, room, name, rev)?.map(Content::InRoom),
+    })
+}
+
+fn outside_rooms<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    now_ms: u64,
+    rev: Revision,
+    touched: Touched,
+) -> Result<Option<Content>, Fatal> {
+    let account = |user, part| Some(Content::Account { user, part });
+    Ok(match touched {
+        Touched::User { user } => Some(match read.row(at::User { user })? {
+            Some(row) => Content::User(Box::new(User {
+                email: None,
+                ..row.entity(user)
+            })),
+            None => Content::UserDeleted(user),
+        }),
+        Touched::Session { user } => account(user, "sessions"),
+        Touched::Data { user } => account(user, "data"),
+        Touched::Invitation { user } => account(user, "invitations"),
+        Touched::Lock { lock } => read.row(at::Lock { lock })?.map(|row| Content::Lock(row.name)),
+        Touched::Named { index } => match read.row(at::Named { rev, index })?.map(|row| row.named) {
+            Some(Named::Record { collection, key }) => Some(match records::find(read, &collection, &key, now_ms)? {
+                Some(record) => Content::Record(record),
+                None => Content::RecordDeleted { collection, key },
+            }),
+            Some(Named::Service { service, instance }) => Some(Content::Service { service, instance }),
+            Some(Named::Election { election }) => Some(Content::Election(election)),
+            Some(Named::DeletedRoom { .. }) | None => None,
+        },
+        _ => Some(Content::Nothing),
+    })
+}

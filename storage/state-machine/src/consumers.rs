@@ -1,0 +1,300 @@
+//! Consumer groups, and the queue that they share with hooks (docs/adr/0022-queues-over-the-journal.md).
+//!
+//! A queue copies nothing: it is a place in the [change feed](crate::changes), and a `window` of the changes before that place
+//! that are not acknowledged yet. Sends do nothing for it. `deliveries` has the commands that hand changes out and take them
+//! back, `dead` those that failed too often.
+
+mod dead;
+mod deliveries;
+mod refusal;
+mod shown;
+mod window;
+
+use std::ops::RangeInclusive;
+
+use bincode::{Decode, Encode};
+
+pub use self::dead::{DEAD_MAX, DeadRow, Requeue, Requeued};
+pub use self::deliveries::{DELIVERIES_MAX, Peek, Peeked, SettleDeliveries, TakeDeliveries, Taken};
+pub use self::refusal::QueueRefusal;
+pub use self::shown::{DeliveryState, GetQueue, Letter, ListLetters, ListQueues, QueueInfo};
+pub use self::window::{Counters, Delivery, DeliveryId, Lost, Nack, PENDING_MAX, Runner, WindowRow};
+use crate::apply::{Again, Context, Deleted, Done, Replay, Rules, Traits};
+use crate::changes::{Filter, Start, Wanted};
+use crate::event::Topic;
+use crate::hooks::{self, Hook};
+use crate::ids::{Position, Revision, SpaceId};
+use crate::journal::{self, Touched};
+use crate::keys::{Group, Place, at};
+use crate::names;
+use crate::read::{Reader, Who};
+use crate::rejection::{Code, Fatal, Rejection, Stop};
+use crate::rows::{Decided, Row};
+use crate::version::BUS;
+use crate::view::{Overlay, View};
+
+/// Groups of a store, and as many hooks. One more is refused.
+pub const QUEUES_MAX: usize = 1000;
+pub const VISIBILITY_MS: RangeInclusive<u64> = 100..=3_600_000;
+pub const VISIBILITY_MS_DEFAULT: u64 = 30_000;
+pub const ATTEMPTS: RangeInclusive<u32> = 1..=1000;
+pub const ATTEMPTS_DEFAULT: u32 = 10;
+
+/// The numbers are stored in keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode)]
+pub enum QueueKind {
+    Group = 0,
+    Hook = 1,
+}
+
+impl QueueKind {
+    fn word(self) -> &'static str {
+        match self {
+            QueueKind::Group => "group",
+            QueueKind::Hook => "hook",
+        }
+    }
+}
+
+/// A group or a hook, by its name.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode)]
+pub struct Queue {
+    pub kind: QueueKind,
+    pub name: String,
+}
+
+impl Queue {
+    pub fn group(name: impl Into<String>) -> Self {
+        let (kind, name) = (QueueKind::Group, name.into());
+        Self { kind, name }
+    }
+
+    pub fn hook(name: impl Into<String>) -> Self {
+        let (kind, name) = (QueueKind::Hook, name.into());
+        Self { kind, name }
+    }
+
+    pub(crate) fn check(&self) -> Result<(), Rejection> {
+        names::check(self.kind.word(), &self.name)
+    }
+
+    pub(crate) fn key(&self) -> at::Queue<'_> {
+        at::Queue {
+            kind: self.kind as u32,
+            name: &self.name,
+        }
+    }
+
+    /// The queue, if the caller may manage it: admins and services all of them, other users the hooks that they made.
+    pub(crate) fn find<V: View + ?Sized>(&self, read: &Reader<'_, V>, who: &Who) -> Result<QueueRow, Stop> {
+        if self.kind == QueueKind::Group {
+            who.check_bus()?;
+        }
+        let row = read.row(self.key())?;
+        let row = row.ok_or_else(|| QueueRefusal::NoQueue { queue: self.clone() })?;
+        if !row.is_managed_by(who) {
+            who.check_bus()?;
+        }
+        Ok(row)
+    }
+}
+
+/// What rarely changes of a queue.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct QueueRow {
+    /// The revision that made it. A later queue of the same name has another.
+    pub(crate) id: Revision,
+    pub(crate) rev: Revision,
+    pub(crate) filter: Filter,
+    pub(crate) visibility_ms: u64,
+    pub(crate) attempts_max: u32,
+    pub(crate) hook: Option<Hook>,
+}
+
+impl QueueRow {
+    pub(crate) fn is_managed_by(&self, who: &Who) -> bool {
+        who.may_use_bus() || self.hook.as_ref().is_some_and(|hook| hook.maker == who.id)
+    }
+}
+
+/// Makes a group, or replaces its settings. For admins and services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PutGroup {
+    pub group: String,
+    /// None: a new group begins now, and an old one stays where it is.
+    pub position: Option<Start>,
+    pub wanted: Wanted,
+    pub visibility_ms: u64,
+    pub attempts_max: u32,
+}
+
+impl Rules for PutGroup {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("group", &self.group)?;
+        check_within("visibility_ms", self.visibility_ms, VISIBILITY_MS)?;
+        check_within("attempts_max", self.attempts_max, ATTEMPTS)?;
+        self.wanted.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Box<QueueInfo>>, Stop> {
+        context.who.check_bus()?;
+        let queue = Queue::group(self.group);
+        let row = QueueRow {
+            id: context.rev,
+            rev: context.rev,
+            filter: self.wanted.filter(&context.read())?,
+            visibility_ms: self.visibility_ms,
+            attempts_max: self.attempts_max,
+            hook: None,
+        };
+        put(context, &queue, row, self.position).map(Done::new)
+    }
+}
+
+impl Again for PutGroup {
+    fn keep(_: &Box<QueueInfo>, _now_ms: u64) -> Decided {
+        Decided::Changed
+    }
+
+    fn again<V: View>(&self, _kept: Decided, now: &mut Replay<'_, V>) -> Result<Box<QueueInfo>, Stop> {
+        present(&Queue::group(&self.group), &now.read(), now.who)
+    }
+}
+
+/// The queue as it is now.
+pub(crate) fn present<V: View + ?Sized>(
+    queue: &Queue,
+    read: &Reader<'_, V>,
+    who: &Who,
+) -> Result<Box<QueueInfo>, Stop> {
+    let (row, system) = (queue.find(read, who)?, read.system()?);
+    Ok(Box::new(QueueInfo::of(read, system.revision, &queue.name, row)?))
+}
+
+/// Stores a new queue, or new settings of an old one.
+pub(crate) fn put<V: View>(
+    context: &mut Context<'_, V>,
+    queue: &Queue,
+    mut row: QueueRow,
+    start: Option<Start>,
+) -> Result<Box<QueueInfo>, Stop> {
+    let old = context.read().row(queue.key())?;
+    context.check_conditions(old.as_ref().map(|old| old.rev))?;
+    let cursor = match start {
+        None | Some(Start::Now) => Position::after(context.system.epoch, context.space, context.rev),
+        Some(start) => {
+            let position = start.position(&context.read(), &context.system)?;
+            journal::check_place(context, position)?;
+            position
+        }
+    };
+    let mut window = match old {
+        Some(old) => {
+            row.id = old.id;
+            let rev = old.rev;
+            if start.is_none() && (QueueRow { rev, ..row.clone() }) == old {
+                let info = QueueInfo::of(&context.read(), context.system.revision, &queue.name, old)?;
+                return Ok(Box::new(info));
+            }
+            context.read().must(at::Window { queue: row.id })?
+        }
+        None if all(&context.read(), queue.kind)?.len() >= QUEUES_MAX => {
+            let (kind, queues_max) = (queue.kind, QUEUES_MAX as u64);
+            return Err(QueueRefusal::TooManyQueues { kind, queues_max }.into());
+        }
+        None => WindowRow::new(cursor),
+    };
+    match start {
+        Some(_) => window.move_to(cursor),
+        None => window.retain(|item| row.filter.admits(item)),
+    }
+    context.put(at::Window { queue: row.id }, &window);
+    save(context, queue, &row);
+    Ok(Box::new(QueueInfo::of(&context.read(), context.rev, &queue.name, row)?))
+}
+
+pub(crate) fn save<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) {
+    context.put(queue.key(), row);
+    announce(context, queue);
+}
+
+fn announce<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
+    context.touch(Touched::Queues);
+    if queue.kind == QueueKind::Hook {
+        context.wake(Topic::Hooks);
+    }
+}
+
+/// All queues of a kind, by name.
+pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>, kind: QueueKind) -> Result<Vec<(Queue, QueueRow)>, Fatal> {
+    let range = Group::of::<at::Queue>(kind as u32).range(read.space);
+    let pairs = read.view.scan(&range.start, &range.end, false, QUEUES_MAX)?;
+    let decoded = pairs.iter().map(|(key, value)| {
+        let name = at::Queue::decode(key)?.name.to_owned();
+        Ok((Queue { kind, name }, QueueRow::from_bytes(value)?))
+    });
+    decoded.collect()
+}
+
+/// Deletes a group or a hook with all that is pending or dead.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteQueue {
+    pub queue: Queue,
+}
+
+impl Rules for DeleteQueue {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        self.queue.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        let row = self.queue.find(&context.read(), &context.who)?;
+        context.check_conditions(Some(row.rev))?;
+        context.delete(self.queue.key());
+        context.delete(at::Window { queue: row.id });
+        context.delete_if_any(&Group::of::<at::Dead>(row.id))?;
+        announce(context, &self.queue);
+        Ok(Done::new(Deleted))
+    }
+}
+
+/// A new cluster begins with this state. Deliveries end, and hooks pause, so that a copy for a trial calls nobody.
+pub(crate) fn begin_new_life<V: View>(state: &mut Overlay<V>, space: SpaceId) -> Result<(), Fatal> {
+    for kind in [QueueKind::Group, QueueKind::Hook] {
+        for (queue, mut row) in all(&Reader { view: &*state, space }, kind)? {
+            let key = at::Window { queue: row.id };
+            let mut window = Reader { view: &*state, space }.must(key)?;
+            window.change_runner(None);
+            state.put(key.encode(space), window.to_bytes());
+            if let Some(hook) = &mut row.hook {
+                hook.paused = Some(hooks::Paused::Restored);
+                state.put(queue.key().encode(space), row.to_bytes());
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn check_within<T: PartialOrd + std::fmt::Display>(
+    what: &str,
+    value: T,
+    allowed: RangeInclusive<T>,
+) -> Result<(), Rejection> {
+    if allowed.contains(&value) {
+        return Ok(());
+    }
+    let detail = format!("{what} is {} to {}, not {value}", allowed.start(), allowed.end());
+    Err(Rejection::new(Code::BadRequest, detail))
+}

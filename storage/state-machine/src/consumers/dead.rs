@@ -1,0 +1,144 @@
+//! Dead letters: changes whose delivery has failed too often.
+
+use bincode::{Decode, Encode};
+
+use super::window::{Pending, WindowRow};
+use super::{DELIVERIES_MAX, PENDING_MAX, Queue, QueueRefusal, check_within};
+use crate::apply::{Again, Context, Done, Replay, Rules, Traits};
+use crate::ids::{Position, Revision};
+use crate::keys::{Group, at};
+use crate::refusal::Refusal;
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::rows::{Decided, Row};
+use crate::version::BUS;
+use crate::view::View;
+
+/// Of one queue. The oldest makes room for one more.
+pub const DEAD_MAX: u64 = 10_000;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeadRow {
+    pub(super) failed: Pending,
+}
+
+pub(super) fn key(queue: Revision, position: Position) -> at::Dead {
+    let (rev, index) = (position.revision, position.index);
+    at::Dead { queue, rev, index }
+}
+
+pub(super) fn bury<V: View>(
+    context: &mut Context<'_, V>,
+    queue: Revision,
+    window: &mut WindowRow,
+    failed: Vec<Pending>,
+) -> Result<(), Fatal> {
+    for failed in failed {
+        let key = key(queue, failed.item.position);
+        // A group that was moved back can fail at the same change again.
+        window.counters.dead += u64::from(context.read().row(key)?.is_none());
+        context.put_unseen(key, &DeadRow { failed });
+    }
+    let over = window.counters.dead.saturating_sub(DEAD_MAX);
+    if over > 0 {
+        for dropped in oldest(context, queue, over as usize)? {
+            forget(context, queue, window, &dropped);
+            window.counters.dropped += 1;
+        }
+    }
+    Ok(())
+}
+
+fn oldest<V: View>(context: &Context<'_, V>, queue: Revision, limit: usize) -> Result<Vec<Pending>, Fatal> {
+    let range = Group::of::<at::Dead>(queue).range(context.space);
+    let pairs = context.state.scan(&range.start, &range.end, false, limit)?;
+    let decoded = pairs.iter().map(|(_, value)| Ok(DeadRow::from_bytes(value)?.failed));
+    decoded.collect()
+}
+
+fn forget<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut WindowRow, dead: &Pending) {
+    context.delete_unseen(key(queue, dead.item.position));
+    window.counters.dead -= 1;
+}
+
+/// Makes dead letters pending again, with new attempts. A hook can also repeat what it has lately delivered, and stops waiting
+/// for a pending delivery that is named. It takes no revision.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Requeue {
+    pub queue: Queue,
+    /// None: the oldest dead letters, as many as there is space for.
+    pub positions: Option<Vec<Position>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Requeued {
+    pub requeued: u64,
+    /// Dead letters.
+    pub left: u64,
+}
+
+impl Rules for Requeue {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: true,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        let count = self.positions.as_ref().map_or(0, Vec::len);
+        check_within("the number of positions", count, 0..=DELIVERIES_MAX as usize)?;
+        self.queue.check()
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Requeued>, Stop> {
+        let row = self.queue.find(&context.read(), &context.who)?;
+        context.check_conditions(Some(row.rev))?;
+        let mut window = context.read().must(at::Window { queue: row.id })?;
+        let positions = match self.positions {
+            Some(positions) => positions,
+            None => {
+                let oldest = oldest(context, row.id, window.space().min(DELIVERIES_MAX as usize))?;
+                oldest.iter().map(|dead| dead.item.position).collect()
+            }
+        };
+        let mut requeued = 0;
+        for position in positions {
+            let is_it = |it: &&Pending| it.item.position == position;
+            let item = if let Some(DeadRow { failed }) = context.read().row(key(row.id, position))? {
+                forget(context, row.id, &mut window, &failed);
+                failed.item
+            } else if window.pending().any(|it| is_it(&it)) {
+                window.end_rests();
+                continue;
+            } else {
+                let delivered = window.delivered.iter().find(is_it);
+                delivered.ok_or(QueueRefusal::NoLetter { position })?.item
+            };
+            // The settings have changed since. A hook's maker may have no right to that room any more.
+            if !row.filter.admits(&item) {
+                continue;
+            }
+            if window.space() == 0 {
+                let pending_max = PENDING_MAX as u64;
+                return Err(QueueRefusal::WindowFull { pending_max }.into());
+            }
+            window.admit(item, context.now_ms());
+            requeued += 1;
+        }
+        context.put_unseen(at::Window { queue: row.id }, &window);
+        let left = window.counters.dead;
+        Ok(Done::new(Requeued { requeued, left }))
+    }
+}
+
+impl Again for Requeue {
+    fn keep(answer: &Requeued, _now_ms: u64) -> Decided {
+        Decided::Requeued(*answer)
+    }
+
+    fn again<V: View>(&self, kept: Decided, _now: &mut Replay<'_, V>) -> Result<Requeued, Stop> {
+        match kept {
+            Decided::Requeued(answer) => Ok(answer),
+            _ => Err(Refusal::KeyUsed.into()),
+        }
+    }
+}

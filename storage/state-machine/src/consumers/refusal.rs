@@ -1,0 +1,94 @@
+//! What groups and hooks refuse.
+
+use bincode::{Decode, Encode};
+
+use super::{Queue, QueueKind};
+use crate::ids::Position;
+use crate::refusal::Refusal;
+use crate::rejection::{Code, Stop};
+
+/// Tags are never reused, and the fields of a kind never change.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum QueueRefusal {
+    NoQueue {
+        queue: Queue,
+    },
+    TooManyQueues {
+        kind: QueueKind,
+        queues_max: u64,
+    },
+    TooManyOwnHooks {
+        hooks_max: u64,
+    },
+    ChangesGone {
+        position: Position,
+    },
+    NoLetter {
+        position: Position,
+    },
+    WindowFull {
+        pending_max: u64,
+    },
+    /// Only the leader takes and settles the deliveries of hooks.
+    NotTheRunner,
+    NoIncoming,
+    TooManyIncoming {
+        incoming_max: u64,
+    },
+    SenderIsStranger {
+        user: String,
+        room: String,
+    },
+    OwnersOnly {
+        room: String,
+    },
+}
+
+impl QueueRefusal {
+    pub(crate) fn code(&self) -> Code {
+        match self {
+            Self::NoQueue { .. } | Self::NoLetter { .. } | Self::NoIncoming => Code::NotFound,
+            Self::TooManyQueues { .. }
+            | Self::TooManyOwnHooks { .. }
+            | Self::TooManyIncoming { .. }
+            | Self::WindowFull { .. } => Code::Conflict,
+            Self::ChangesGone { .. } => Code::PositionExpired,
+            Self::NotTheRunner | Self::OwnersOnly { .. } => Code::Forbidden,
+            Self::SenderIsStranger { .. } => Code::Invalid,
+        }
+    }
+
+    pub(crate) fn text(&self) -> String {
+        match self {
+            Self::NoQueue { queue } => format!("there is no {} \"{}\"", queue.kind.word(), queue.name),
+            Self::TooManyQueues { kind, queues_max } => {
+                format!("a store has at most {queues_max} {}s: delete one first", kind.word())
+            }
+            Self::TooManyOwnHooks { hooks_max } => {
+                format!("an owner of rooms has at most {hooks_max} hooks: delete one first")
+            }
+            Self::ChangesGone { position } => {
+                format!("the changes after the position {position} are not kept any more: begin at \"start\"")
+            }
+            Self::NoLetter { position } => format!("no failed or lately delivered change has the position {position}"),
+            Self::WindowFull { pending_max } => {
+                format!("{pending_max} deliveries are pending: try again when some are done")
+            }
+            Self::NotTheRunner => "only the present leader sends what hooks deliver".to_owned(),
+            Self::OwnersOnly { room } => {
+                format!("only its owners, admins and services have hooks of the room \"{room}\"")
+            }
+            Self::NoIncoming => "there is no such incoming hook".to_owned(),
+            Self::TooManyIncoming { incoming_max } => {
+                format!("a room has at most {incoming_max} incoming hooks: delete one first")
+            }
+            Self::SenderIsStranger { user, room } => format!("sender: \"{user}\" is not in the room \"{room}\""),
+        }
+    }
+}
+
+impl From<QueueRefusal> for Stop {
+    fn from(refusal: QueueRefusal) -> Self {
+        Refusal::Queue(refusal).into()
+    }
+}

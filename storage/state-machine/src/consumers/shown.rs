@@ -1,0 +1,204 @@
+//! What can be asked about groups and hooks.
+
+use bincode::{Decode, Encode};
+
+use super::window::{Counters, Lost, Pending};
+use super::{DeadRow, Queue, QueueKind, QueueRow, dead};
+use crate::changes::{Item, Wanted};
+use crate::hooks::Hook;
+use crate::ids::{Position, Revision};
+use crate::journal::order;
+use crate::keys::{Group, Place, at};
+use crate::query::{Ask, Listed, State, check_limit, is_long, list};
+use crate::read::Reader;
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::rows::Row;
+use crate::view::View;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct QueueInfo {
+    pub name: String,
+    /// The revision that made it. A later queue of the same name has another.
+    pub id: Revision,
+    pub rev: Revision,
+    pub wanted: Wanted,
+    pub visibility_ms: u64,
+    pub attempts_max: u32,
+    pub hook: Option<Hook>,
+    /// Every change up to here is acknowledged or dead.
+    pub position: Position,
+    /// Revisions of the store after the position, wanted or not.
+    pub behind: u64,
+    pub pending: u64,
+    pub counters: Counters,
+    pub lost: Option<Lost>,
+}
+
+impl QueueInfo {
+    /// `now` is the store's revision.
+    pub(super) fn of<V: View + ?Sized>(
+        read: &Reader<'_, V>,
+        now: Revision,
+        name: &str,
+        row: QueueRow,
+    ) -> Result<Self, Fatal> {
+        let window = read.must(at::Window { queue: row.id })?;
+        let oldest = window.pending().map(|it| it.item.position).min_by_key(|it| order(*it));
+        let position = oldest.map_or(window.cursor, |oldest| {
+            Position::after(oldest.epoch, oldest.space, Revision(oldest.revision.0 - 1))
+        });
+        Ok(Self {
+            name: name.to_owned(),
+            id: row.id,
+            rev: row.rev,
+            wanted: row.filter.wanted,
+            visibility_ms: row.visibility_ms,
+            attempts_max: row.attempts_max,
+            hook: row.hook,
+            position,
+            behind: now.0.saturating_sub(position.revision.0),
+            pending: window.pending().count() as u64,
+            counters: window.counters,
+            lost: window.lost.map(|(lost, _)| lost),
+        })
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GetQueue {
+    pub queue: Queue,
+}
+
+impl Ask for GetQueue {
+    type Answer = Box<QueueInfo>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.queue.check()
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Box<QueueInfo>, Stop> {
+        super::present(&self.queue, read, who)
+    }
+}
+
+/// The groups or the hooks that the caller may manage, by name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListQueues {
+    pub kind: QueueKind,
+    pub after: Option<String>,
+    pub limit: u32,
+}
+
+impl Ask for ListQueues {
+    type Answer = Listed<QueueInfo>;
+
+    /// Each has a window to read.
+    fn may_take_long(&self) -> bool {
+        true
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Listed<QueueInfo>, Stop> {
+        if self.kind == QueueKind::Group {
+            who.check_bus()?;
+        }
+        let kind = self.kind as u32;
+        let after = self
+            .after
+            .as_ref()
+            .map(|name| at::Queue { kind, name }.encode(read.space));
+        let item = |key: &[u8], value: &[u8]| {
+            let (name, row) = (at::Queue::decode(key)?.name, QueueRow::from_bytes(value)?);
+            let is_shown = row.is_managed_by(who);
+            is_shown
+                .then(|| QueueInfo::of(read, system.revision, name, row))
+                .transpose()
+        };
+        let group = Group::of::<at::Queue>(kind);
+        Ok(list(read, group, after, self.limit, item, |info| info.name.clone())?)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DeliveryState {
+    Pending,
+    Dead,
+    /// The last hundred of a hook.
+    Delivered,
+}
+
+/// A change, and what became of its deliveries.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Letter {
+    pub item: Item,
+    pub attempts: u32,
+    /// Of the last failure.
+    pub reason: Option<String>,
+}
+
+impl From<&Pending> for Letter {
+    fn from(pending: &Pending) -> Self {
+        Self {
+            item: pending.item,
+            attempts: pending.attempts,
+            reason: pending.reason.clone(),
+        }
+    }
+}
+
+/// A queue's changes in one state, in the order of the feed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListLetters {
+    pub queue: Queue,
+    pub state: DeliveryState,
+    pub after: Option<Position>,
+    pub limit: u32,
+}
+
+impl Ask for ListLetters {
+    type Answer = Listed<Letter, Position>;
+
+    fn may_take_long(&self) -> bool {
+        is_long(self.limit)
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        self.queue.check()?;
+        check_limit(self.limit)
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Listed<Letter, Position>, Stop> {
+        let queue = self.queue.find(read, who)?.id;
+        let cursor = |letter: &Letter| letter.item.position;
+        if self.state == DeliveryState::Dead {
+            let after = self.after.map(|after| dead::key(queue, after).encode(read.space));
+            let item = |_: &[u8], value: &[u8]| Ok(Some(Letter::from(&DeadRow::from_bytes(value)?.failed)));
+            return Ok(list(
+                read,
+                Group::of::<at::Dead>(queue),
+                after,
+                self.limit,
+                item,
+                cursor,
+            )?);
+        }
+        let window = read.must(at::Window { queue })?;
+        let mut items: Vec<Letter> = match self.state {
+            DeliveryState::Delivered => window.delivered.iter().map(Letter::from).collect(),
+            _ => window.pending().map(Letter::from).collect(),
+        };
+        items.retain(|letter| self.after.is_none_or(|after| order(cursor(letter)) > order(after)));
+        items.sort_by_key(|letter| order(cursor(letter)));
+        let has_more = items.len() > self.limit as usize;
+        items.truncate(self.limit as usize);
+        let next = items.last().filter(|_| has_more).map(cursor);
+        Ok(Listed { items, next })
+    }
+}

@@ -1,0 +1,216 @@
+//! Incoming hooks: secret URLs that post to a room. A URL has the room's id and a secret; the state keeps the secret's hash.
+
+use bincode::{Decode, Encode};
+
+use crate::apply::{Context, Deleted, Done, Rules, Traits};
+use crate::command::Caller;
+use crate::consumers::QueueRefusal;
+use crate::hooks::allowed_room;
+use crate::ids::{RoomId, TokenHash, UserId};
+use crate::journal::Touched;
+use crate::keys::{Group, Place, at};
+use crate::query::{Ask, State};
+use crate::read::Reader;
+use crate::refusal::{Refusal, RootsOnly};
+use crate::rejection::{Fatal, Rejection, Stop};
+use crate::rows::Row;
+use crate::version::BUS;
+use crate::view::View;
+use crate::{fields, names};
+
+/// Of one room. One more is refused.
+pub const INCOMING_MAX: usize = 100;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct IncomingRow {
+    name: String,
+    sender: UserId,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Incoming {
+    pub room: RoomId,
+    pub name: String,
+    /// None: the user was deleted, and the hook posts nothing.
+    pub sender: Option<String>,
+}
+
+/// Makes an incoming hook. One of the same name is replaced, so its URL ends. For owners, admins and services.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AddIncoming {
+    pub room: String,
+    pub name: String,
+    /// None: the caller. Only admins name somebody else.
+    pub sender: Option<String>,
+    pub token: TokenHash,
+}
+
+impl Rules for AddIncoming {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: false,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("name", &self.name)?;
+        fields::optional(&self.sender, |name| names::check("sender", name))
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Incoming>, Stop> {
+        let Self { name, token, .. } = self;
+        let (read, who) = (context.read(), &context.who);
+        let room = allowed_room(&read, who, &self.room)?;
+        let (sender, user) = match self.sender.filter(|sender| *sender != who.name) {
+            None => (who.id, who.name.clone()),
+            Some(_) if !who.is_admin() => return Err(RootsOnly::SendForOthers.into()),
+            Some(user) => {
+                let named = read.user_named(&user)?.ok_or(Refusal::UnknownSender { user })?;
+                (named.id, named.name)
+            }
+        };
+        context.check_conditions(None)?;
+        if sender != UserId::ROOT && read.member(room, sender, &user)?.is_none() {
+            return Err(QueueRefusal::SenderIsStranger { user, room: self.room }.into());
+        }
+        let others = of_room(&read, room)?;
+        match others.iter().find(|(_, row)| row.name == name) {
+            Some((key, _)) => context.delete(*key),
+            None if others.len() >= INCOMING_MAX => {
+                let incoming_max = INCOMING_MAX as u64;
+                return Err(QueueRefusal::TooManyIncoming { incoming_max }.into());
+            }
+            None => {}
+        }
+        let row = IncomingRow { name, sender };
+        context.put(at::Incoming { room, token }, &row);
+        context.touch(Touched::Queues);
+        let (name, sender) = (row.name, Some(user));
+        Ok(Done::new(Incoming { room, name, sender }))
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct DeleteIncoming {
+    pub room: String,
+    pub name: String,
+}
+
+impl Rules for DeleteIncoming {
+    const TRAITS: Traits = Traits {
+        since: BUS,
+        long: false,
+        frees_space: true,
+    };
+
+    fn check(&mut self) -> Result<(), Rejection> {
+        names::check("room", &self.room)?;
+        names::check("name", &self.name)
+    }
+
+    fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
+        let room = allowed_room(&context.read(), &context.who, &self.room)?;
+        let all = of_room(&context.read(), room)?;
+        let found = all.iter().find(|(_, row)| row.name == self.name);
+        let (key, _) = found.ok_or(QueueRefusal::NoIncoming)?;
+        context.check_conditions(None)?;
+        context.delete(*key);
+        context.touch(Touched::Queues);
+        Ok(Done::new(Deleted))
+    }
+}
+
+/// A room's incoming hooks, by name. For those who may make them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListIncoming {
+    pub room: String,
+}
+
+impl Ask for ListIncoming {
+    type Answer = Vec<Incoming>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        names::check("room", &self.room)
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Incoming>, Stop> {
+        let room = allowed_room(read, who, &self.room)?;
+        let mut all = Vec::new();
+        for (_, IncomingRow { name, sender }) in of_room(read, room)? {
+            let sender = match sender {
+                UserId::ROOT => Some(names::ROOT.to_owned()),
+                user => read.row(at::User { user })?.map(|row| row.name),
+            };
+            all.push(Incoming { room, name, sender });
+        }
+        all.sort_by(|one, other| one.name.cmp(&other.name));
+        Ok(all)
+    }
+}
+
+/// Where a URL posts to. Not found if it is wrong, or its sender has left the room. For root: the node that was asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FindIncoming {
+    pub room: RoomId,
+    pub token: TokenHash,
+}
+
+/// The node sends the message as this caller.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Poster {
+    pub room: String,
+    pub name: String,
+    pub sender: UserId,
+    pub caller: Caller,
+}
+
+impl Ask for FindIncoming {
+    type Answer = Poster;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        Ok(())
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Poster, Stop> {
+        if !who.is_root() {
+            return Err(RootsOnly::ReadCredentials.into());
+        }
+        let Self { room, token } = *self;
+        let IncomingRow { name, sender } = read
+            .row(at::Incoming { room, token })?
+            .ok_or(QueueRefusal::NoIncoming)?;
+        let caller = match sender {
+            UserId::ROOT => Caller::Root,
+            user => {
+                let row = read.row(at::User { user })?.ok_or(QueueRefusal::NoIncoming)?;
+                read.member(room, user, &row.name)?.ok_or(QueueRefusal::NoIncoming)?;
+                Caller::User(row.name)
+            }
+        };
+        let room = read.room(room)?.name;
+        Ok(Poster {
+            room,
+            name,
+            sender,
+            caller,
+        })
+    }
+}
+
+fn of_room<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId) -> Result<Vec<(at::Incoming, IncomingRow)>, Fatal> {
+    let range = Group::of::<at::Incoming>(room).range(read.space);
+    let pairs = read.view.scan(&range.start, &range.end, false, INCOMING_MAX)?;
+    let decoded = pairs
+        .iter()
+        .map(|(key, value)| Ok((at::Incoming::decode(key)?, IncomingRow::from_bytes(value)?)));
+    decoded.collect()
+}

@@ -1,0 +1,512 @@
+//! The change feed, consumer groups and hooks: the verbs of their scripts, random histories, and their bounds.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use quorate_state_machine::apply::Response;
+use quorate_state_machine::changes::{ChangeKind, Content, Item, ListChanges, Shown, Start, Wanted};
+use quorate_state_machine::consumers::{
+    ATTEMPTS_DEFAULT, DEAD_MAX, DeleteQueue, Delivery, DeliveryId, DeliveryState, GetQueue, ListLetters, ListQueues,
+    Nack, PENDING_MAX, Peek, Peeked, PutGroup, Queue, QueueInfo, QueueKind, Requeue, Runner, SettleDeliveries,
+    TakeDeliveries, Taken,
+};
+use quorate_state_machine::hooks::{Endpoint, ListRunningHooks, PauseHook, Paused, PutHook};
+use quorate_state_machine::incoming::{AddIncoming, DeleteIncoming, FindIncoming, ListIncoming};
+use quorate_state_machine::journal::order;
+use quorate_state_machine::{Caller, Command, EntryMeta, Envelope, Revision, RoomChangeBody, RoomId, TokenHash};
+
+use crate::line::Part;
+use crate::new_life::begin_anew;
+use crate::scripts::{commands, word};
+use crate::show;
+use crate::world::{World, root, say};
+
+/// `hook:NAME`, or a group's name.
+fn queue(part: &mut Part) -> Queue {
+    let name = word(part);
+    name.strip_prefix("hook:").map_or(Queue::group(&name), Queue::hook)
+}
+
+fn items<T: std::str::FromStr<Err: std::fmt::Debug>>(part: &mut Part, name: &str) -> Option<Vec<T>> {
+    let text = part.take(name)?;
+    Some(text.split(',').map(|item| item.parse().unwrap()).collect())
+}
+
+fn wanted(part: &mut Part) -> Wanted {
+    let kinds = items::<String>(part, "kinds");
+    Wanted {
+        room: part.take("room"),
+        events: kinds.map(|kinds| kinds.iter().map(|kind| ChangeKind::named(kind).unwrap()).collect()),
+    }
+}
+
+fn start(part: &mut Part) -> Option<Start> {
+    part.take("position").map(|text| match text.as_str() {
+        "now" => Start::Now,
+        "start" => Start::Oldest,
+        position => Start::After(position.parse().unwrap()),
+    })
+}
+
+fn runner(part: &mut Part) -> Option<Runner> {
+    part.number("term").map(|term| Runner { term, run: 0 })
+}
+
+fn token(part: &mut Part) -> TokenHash {
+    TokenHash([part.number("token").unwrap() as u8; 32])
+}
+
+pub(crate) fn command(verb: &str, part: &mut Part) -> Command {
+    match verb {
+        "bus-group" => Command::PutGroup(PutGroup {
+            group: word(part),
+            position: start(part),
+            wanted: wanted(part),
+            visibility_ms: part.number("visibility").unwrap_or(1000),
+            attempts_max: part.number("attempts").map_or(ATTEMPTS_DEFAULT, |it| it as u32),
+        }),
+        "bus-delete" => Command::DeleteQueue(DeleteQueue { queue: queue(part) }),
+        "bus-take" => Command::TakeDeliveries(TakeDeliveries {
+            queue: queue(part),
+            max: part.number("max").unwrap_or(100) as u32,
+            taker: part.number("taker").unwrap().into(),
+            runner: runner(part),
+        }),
+        "bus-settle" => {
+            let (delay_ms, reason) = (part.number("delay").unwrap_or_default(), part.take("reason"));
+            let nack = |id| Nack {
+                id,
+                delay_ms,
+                reason: reason.clone(),
+            };
+            Command::SettleDeliveries(SettleDeliveries {
+                queue: queue(part),
+                acks: items(part, "ack").unwrap_or_default(),
+                nacks: items(part, "nack").into_iter().flatten().map(nack).collect(),
+                unsent: items(part, "unsent").unwrap_or_default(),
+            })
+        }
+        "bus-requeue" => Command::Requeue(Requeue {
+            queue: queue(part),
+            positions: items(part, "positions"),
+        }),
+        "bus-hook" => Command::PutHook(PutHook {
+            hook: word(part),
+            endpoint: Endpoint {
+                url: word(part),
+                secret: [part.number("secret").unwrap_or_default() as u8; 32],
+            },
+            wanted: wanted(part),
+        }),
+        "bus-pause" => Command::PauseHook(PauseHook {
+            hook: word(part),
+            rev: Revision(part.number("rev").unwrap()),
+        }),
+        "bus-add-incoming" => Command::AddIncoming(AddIncoming {
+            room: word(part),
+            name: word(part),
+            sender: part.take("sender"),
+            token: token(part),
+        }),
+        "bus-delete-incoming" => Command::DeleteIncoming(DeleteIncoming {
+            room: word(part),
+            name: word(part),
+        }),
+        other => panic!("{other} is no verb"),
+    }
+}
+
+pub(crate) fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
+    fn each<T: std::fmt::Debug>(all: &[T]) -> Vec<String> {
+        all.iter()
+            .map(|it| format!("{it:?}"))
+            .chain(["end".to_owned()])
+            .collect()
+    }
+    Some(match verb {
+        "bus-changes" => {
+            let question = ListChanges {
+                from: start(part).unwrap_or(Start::Oldest),
+                wanted: wanted(part),
+                limit: part.number("limit").unwrap_or(100) as u32,
+            };
+            show::answer(&world.query(caller, question), |page| {
+                let next = format!("next {}{}", page.next, if page.more { " …" } else { "" });
+                page.changes.iter().map(shown).chain([next]).collect()
+            })
+        }
+        "bus-queue" => show::answer(&world.query(caller, GetQueue { queue: queue(part) }), |it| {
+            vec![info(it)]
+        }),
+        "bus-groups" | "bus-hooks" => {
+            let question = ListQueues {
+                kind: if verb == "bus-hooks" {
+                    QueueKind::Hook
+                } else {
+                    QueueKind::Group
+                },
+                after: part.take("after"),
+                limit: part.number("limit").unwrap_or(100) as u32,
+            };
+            show::answer(&world.query(caller, question), |all| {
+                show::list(all, |it| it.name.clone())
+            })
+        }
+        "bus-letters" => {
+            let question = ListLetters {
+                queue: queue(part),
+                state: match word(part).as_str() {
+                    "pending" => DeliveryState::Pending,
+                    "dead" => DeliveryState::Dead,
+                    _ => DeliveryState::Delivered,
+                },
+                after: part.take("after").map(|after| after.parse().unwrap()),
+                limit: part.number("limit").unwrap_or(100) as u32,
+            };
+            show::answer(&world.query(caller, question), |all| {
+                show::list(all, |it| {
+                    format!("{} attempts={} {:?}", item(&it.item), it.attempts, it.reason)
+                })
+            })
+        }
+        "bus-peek" => {
+            let question = Peek {
+                queue: queue(part),
+                taker: part.number("taker").unwrap_or_default().into(),
+                runner: runner(part),
+                now_ms: part.number("now").unwrap_or_default(),
+            };
+            show::answer(&world.query(caller, question), |it| vec![format!("{it:?}")])
+        }
+        "bus-running" => show::answer(&world.query(caller, ListRunningHooks), |all| each(all)),
+        "bus-incoming" => show::answer(&world.query(caller, ListIncoming { room: word(part) }), |all| each(all)),
+        "bus-poster" => {
+            let (room, token) = (RoomId(word(part).parse().unwrap()), token(part));
+            show::answer(&world.query(caller, FindIncoming { room, token }), |it| {
+                vec![format!("{it:?}")]
+            })
+        }
+        _ => return None,
+    })
+}
+
+pub(crate) fn response(response: &Response) -> String {
+    match response {
+        Response::Queue(queue) => info(queue),
+        Response::Taken(Taken { deliveries, lost }) => {
+            let one = |it: &Delivery| format!("{}={}#{}", it.id, it.item.position, it.attempt);
+            let lost = lost.map(|lost| format!("lost={}..{}", lost.from, lost.to));
+            let all: Vec<String> = lost.into_iter().chain(deliveries.iter().map(one)).collect();
+            format!("taken [{}]", all.join(" "))
+        }
+        Response::Requeued(it) => format!("{it:?}"),
+        Response::Incoming(it) => format!("{it:?}"),
+        other => panic!("{other:?} is not of the bus"),
+    }
+}
+
+fn item(item: &Item) -> String {
+    format!("{} {}", item.position, item.kind.name())
+}
+
+fn shown(shown: &Shown) -> String {
+    let content = match &shown.content {
+        Content::InRoom(
+            RoomChangeBody::Message(message) | RoomChangeBody::Edited(message) | RoomChangeBody::Redacted(message),
+        ) => format!("seq={} {:?}", message.seq, message.text),
+        Content::InRoom(RoomChangeBody::Room(room)) => show::room(room),
+        Content::InRoom(RoomChangeBody::Event(event)) => format!("{:?}", event.body),
+        Content::User(user) => show::user(user),
+        other => format!("{other:?}"),
+    };
+    let room = shown.room.as_deref().unwrap_or("-");
+    format!("{} {room}: {content}", item(&shown.item))
+}
+
+fn info(info: &QueueInfo) -> String {
+    let hook = info.hook.as_ref().map_or(String::new(), |hook| {
+        let Endpoint { url, secret } = &hook.endpoint;
+        format!(" {url} secret={} paused={:?}", secret[0], hook.paused)
+    });
+    let (name, rev, position, count) = (&info.name, info.rev, info.position, info.counters);
+    format!(
+        "{name} rev={rev} at={position} behind={} pending={} delivered={} again={} acked={} dead={}{hook}",
+        info.behind, info.pending, count.delivered, count.redelivered, count.acked, count.dead
+    )
+}
+
+/// A store with the rooms `a`, `b` and `c`, and the further commands.
+fn store(further: &str) -> World {
+    let rooms = "create-room a public\ncreate-room b public\ncreate-room c public";
+    let mut world = World::default();
+    for (meta, envelope) in commands(&format!("raise-version 4\n{rooms}\n{further}\n---")) {
+        world.apply(meta, &envelope).response.unwrap();
+    }
+    world
+}
+
+fn take(max: u32, taker: u128) -> Envelope {
+    root(Command::TakeDeliveries(TakeDeliveries {
+        queue: Queue::group("g"),
+        max,
+        taker,
+        runner: None,
+    }))
+}
+
+fn settle(acks: Vec<DeliveryId>, nacks: &[DeliveryId], delay_ms: u64) -> Envelope {
+    let nack = |&id| Nack {
+        id,
+        delay_ms,
+        reason: None,
+    };
+    root(Command::SettleDeliveries(SettleDeliveries {
+        queue: Queue::group("g"),
+        acks,
+        nacks: nacks.iter().map(nack).collect(),
+        unsent: Vec::new(),
+    }))
+}
+
+fn taken(world: &mut World, envelope: &Envelope) -> Taken {
+    let response = world.apply(EntryMeta::default(), envelope).response;
+    response.unwrap().try_into().unwrap()
+}
+
+fn queue_info(world: &World, queue: Queue) -> Box<QueueInfo> {
+    world.query(Caller::Root, GetQueue { queue }).answer.unwrap()
+}
+
+/// The feed from its start, in pages.
+fn feed(world: &World, limit: u32) -> Vec<Item> {
+    let (mut from, mut all) = (Start::Oldest, Vec::new());
+    loop {
+        let wanted = Wanted::default();
+        let page = world.query(Caller::Root, ListChanges { from, wanted, limit });
+        let page = page.answer.unwrap();
+        all.extend(page.changes.iter().map(|shown| shown.item));
+        if !page.more {
+            return all;
+        }
+        from = Start::After(page.next);
+    }
+}
+
+#[derive(Debug, Clone)]
+enum Step {
+    Send {
+        room: usize,
+        count: usize,
+    },
+    Take {
+        member: usize,
+        max: u32,
+    },
+    /// The member works off so many of its deliveries. It may then fail at the next one, or die.
+    Work {
+        member: usize,
+        count: usize,
+        then: u8,
+    },
+    Wait {
+        ms: u64,
+    },
+}
+
+fn step() -> impl Strategy<Value = Step> {
+    prop_oneof![
+        (0..3usize, 1..4usize).prop_map(|(room, count)| Step::Send { room, count }),
+        (0..3usize, 1..6u32).prop_map(|(member, max)| Step::Take { member, max }),
+        (0..3usize, 0..5usize, 0..4u8).prop_map(|(member, count, then)| Step::Work { member, count, then }),
+        (0..700u64).prop_map(|ms| Step::Wait { ms }),
+    ]
+}
+
+/// What the members of a group have seen.
+#[derive(Default)]
+struct Members {
+    holding: [Vec<Delivery>; 3],
+    /// Each change once, when it was first worked on.
+    done: Vec<Item>,
+    attempts: BTreeMap<String, u32>,
+}
+
+impl Members {
+    fn receive(&mut self, member: usize, deliveries: Vec<Delivery>) {
+        for delivery in deliveries {
+            let attempts = self.attempts.entry(delivery.item.position.to_string()).or_default();
+            *attempts += 1;
+            assert_eq!(delivery.attempt, *attempts);
+            self.holding[member].push(delivery);
+        }
+    }
+
+    fn work(&mut self, member: usize, count: usize) -> Vec<DeliveryId> {
+        let holding = &mut self.holding[member];
+        let worked: Vec<Delivery> = holding.drain(..count.min(holding.len())).collect();
+        for delivery in &worked {
+            if !self.done.contains(&delivery.item) {
+                self.done.push(delivery.item);
+            }
+        }
+        worked.iter().map(|delivery| delivery.id).collect()
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(33), ..ProptestConfig::default() })]
+
+    /// Members are slow, fail and die, and commands share entries of the log with sends.
+    #[test]
+    fn a_group_gets_every_change_in_the_order_of_its_room(
+        entries in prop::collection::vec(prop::collection::vec(step(), 1..4), 1..40),
+    ) {
+        let mut world = store("bus-group g position=start attempts=1000");
+        let (mut members, mut meta, mut taker) = (Members::default(), EntryMeta::default(), 0);
+        for steps in entries {
+            let (mut commands, mut takers) = (Vec::new(), BTreeMap::new());
+            for step in steps {
+                match step {
+                    Step::Send { room, count } => {
+                        let mut send = say(["a", "b", "c"][room], "x");
+                        if let Command::SendMessages(batch) = &mut send.command {
+                            batch.messages = vec![batch.messages[0].clone(); count];
+                        }
+                        commands.push(send);
+                    }
+                    Step::Take { member, max } => {
+                        taker += 1;
+                        takers.insert(commands.len(), member);
+                        commands.push(take(max, taker));
+                    }
+                    Step::Work { member, count, then } => {
+                        let acks = members.work(member, count);
+                        let left = if then < 2 { std::mem::take(&mut members.holding[member]) } else { Vec::new() };
+                        let left: Vec<DeliveryId> = left.iter().map(|delivery| delivery.id).collect();
+                        if then > 0 {
+                            commands.push(settle(acks, &left, 300));
+                        }
+                    }
+                    Step::Wait { ms } => meta.elapsed_ms += ms,
+                }
+            }
+            for (place, outcome) in world.entry(meta, &commands).into_iter().enumerate() {
+                if let Response::Taken(taken) = outcome.response.unwrap() {
+                    members.receive(takers[&place], taken.deliveries);
+                }
+            }
+        }
+        // All die. A new member takes what is left, whenever a look says that it is worth it.
+        members.holding = Default::default();
+        meta.elapsed_ms += 1000;
+        loop {
+            taker += 1;
+            let peek = Peek { queue: Queue::group("g"), taker, runner: None, now_ms: meta.elapsed_ms };
+            if world.query(Caller::Root, peek).answer.unwrap() != Peeked::Take {
+                break;
+            }
+            let taken: Taken = world.apply(meta, &take(7, taker)).response.unwrap().try_into().unwrap();
+            prop_assert!(!taken.deliveries.is_empty());
+            members.receive(0, taken.deliveries);
+            world.apply(meta, &settle(members.work(0, 7), &[], 0)).response.unwrap();
+        }
+        let mut expected = feed(&world, 500);
+        prop_assert_eq!(&feed(&world, 2), &expected);
+        prop_assert!(expected.is_sorted_by(|one, other| order(one.position) < order(other.position)));
+        let info = queue_info(&world, Queue::group("g"));
+        let delivered: u32 = members.attempts.values().sum();
+        prop_assert_eq!((info.pending, info.counters.acked), (0, expected.len() as u64));
+        prop_assert_eq!(info.counters.delivered, u64::from(delivered));
+        prop_assert_eq!(info.counters.redelivered, u64::from(delivered) - expected.len() as u64);
+        // These sorts keep the order inside each room.
+        expected.sort_by_key(Item::room);
+        members.done.sort_by_key(Item::room);
+        prop_assert_eq!(members.done, expected);
+    }
+}
+
+fn batches(room: &str, thousands: usize) -> String {
+    format!("batch {room} {}\n", ["x"; 1000].join(" | ")).repeat(thousands)
+}
+
+#[test]
+fn a_room_that_is_stuck_fills_the_window_and_no_more() {
+    let mut world = store(&format!("bus-group g\n{}send b x", batches("a", 5)));
+    let first = taken(&mut world, &take(1000, 1)).deliveries;
+    assert_eq!(taken(&mut world, &take(1, 2)).deliveries, []);
+    assert_eq!(queue_info(&world, Queue::group("g")).pending, PENDING_MAX as u64);
+
+    let ids = first.iter().map(|delivery| delivery.id).collect();
+    world.apply(EntryMeta::default(), &settle(ids, &[], 0));
+    assert_eq!(taken(&mut world, &take(1000, 3)).deliveries.len(), 1000);
+    let other = taken(&mut world, &take(1000, 4)).deliveries;
+    assert_eq!(
+        other.iter().map(|it| it.item.room()).collect::<Vec<_>>(),
+        [Some(RoomId(2))]
+    );
+}
+
+#[test]
+fn the_oldest_dead_letter_makes_room() {
+    let rooms: String = (0..100).map(|n| format!("create-room r{n} public\n")).collect();
+    let sends: String = (0..100).map(|n| format!("batch r{n} x | x | x | x\n")).collect();
+    let mut world = store(&format!("{rooms}bus-group g attempts=1"));
+    let sends = commands(&format!("raise-version 4\n{rooms}{sends}---")).split_off(101);
+    let sends: Vec<Envelope> = sends.into_iter().map(|(_, send)| send).collect();
+    let mut taker = 0;
+    // Each round sends 400 messages, and fails at all of them.
+    for _ in 0..DEAD_MAX / 400 + 1 {
+        world.entry(EntryMeta::default(), &sends);
+        for _ in 0..4 {
+            taker += 1;
+            let deliveries = taken(&mut world, &take(1000, taker)).deliveries;
+            let ids: Vec<DeliveryId> = deliveries.iter().map(|delivery| delivery.id).collect();
+            world.apply(EntryMeta::default(), &settle(Vec::new(), &ids, 0));
+        }
+    }
+    let counters = queue_info(&world, Queue::group("g")).counters;
+    assert_eq!((counters.dead, counters.dropped), (DEAD_MAX, 400));
+    let oldest = ListLetters {
+        queue: Queue::group("g"),
+        state: DeliveryState::Dead,
+        after: None,
+        limit: 1,
+    };
+    let oldest = world.query(Caller::Root, oldest).answer.unwrap().items[0].item;
+    // 103 rooms, the group, and the first round.
+    assert_eq!(oldest.position.to_string(), "1.1.205.1");
+}
+
+#[test]
+fn a_page_of_large_messages_ends_early_and_leaves_out_nothing() {
+    let mut world = store("");
+    for _ in 0..70 {
+        world.apply(EntryMeta::default(), &say("a", &"x".repeat(64 << 10)));
+    }
+    let question = ListChanges {
+        from: Start::Oldest,
+        wanted: Wanted {
+            room: None,
+            events: Some(BTreeSet::from([ChangeKind::Message])),
+        },
+        limit: 100,
+    };
+    let page = world.query(Caller::Root, question).answer.unwrap();
+    assert_eq!((page.changes.len(), page.more), (64, true));
+    assert_eq!(feed(&world, 100).len(), 3 + 70);
+}
+
+#[test]
+fn after_a_restore_hooks_are_paused_and_groups_report_the_gap() {
+    let old = store("bus-group g\nbus-hook h u\nsend a x\nbus-take g taker=1\nsend a y");
+    let mut world = begin_anew(&old, 1 << 50);
+    let hook = queue_info(&world, Queue::hook("h")).hook.unwrap();
+    assert_eq!(hook.paused, Some(Paused::Restored));
+    assert_eq!(world.query(Caller::Root, ListRunningHooks).answer.unwrap(), []);
+
+    let Taken { deliveries, lost } = taken(&mut world, &take(10, 2));
+    assert_eq!(deliveries.iter().map(|it| it.attempt).collect::<Vec<_>>(), [2]);
+    let lost = lost.unwrap();
+    assert_eq!((lost.from.revision, lost.to.revision), (Revision(6), Revision(1 << 50)));
+}
