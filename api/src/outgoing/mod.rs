@@ -12,6 +12,8 @@ use std::time::Duration;
 
 use http::{HeaderMap, StatusCode, header};
 use ipnet::IpNet;
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Url};
 use tokio::sync::{OnceCell, Semaphore};
@@ -37,7 +39,6 @@ pub(crate) struct Outgoing {
 
 pub(crate) struct Answer {
     pub(crate) status: StatusCode,
-    /// If it was given in seconds.
     pub(crate) retry_after: Option<Duration>,
 }
 
@@ -89,10 +90,9 @@ impl Outgoing {
         let request = self.client().await?.post(url).headers(headers).body(body);
         let answer = request.send().await.map_err(no_answer)?;
         let retry_after = answer.headers().get(header::RETRY_AFTER);
-        let seconds = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());
         Ok(Answer {
             status: answer.status(),
-            retry_after: seconds.map(Duration::from_secs),
+            retry_after: retry_after.and_then(|value| pause_of(value.to_str().ok()?, Timestamp::now())),
         })
     }
 
@@ -111,6 +111,15 @@ impl Outgoing {
         };
         self.client.get_or_try_init(make).await.map_err(NoAnswer::NotSent)
     }
+}
+
+/// `Retry-After` has seconds or a date. None: it has neither, or the date is past.
+fn pause_of(retry_after: &str, now: Timestamp) -> Option<Duration> {
+    if let Ok(seconds) = retry_after.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    let date = DateTimeParser::new().parse_timestamp(retry_after).ok()?;
+    date.duration_since(now).try_into().ok()
 }
 
 fn new_client(resolver: &Resolver) -> reqwest::Result<Client> {
@@ -167,5 +176,19 @@ impl Resolve for Resolver {
             }
             Ok(Box::new(found.into_iter()) as Addrs)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_is_asked_for_in_seconds_or_until_a_date() {
+        let now = "2026-01-01T00:00:00Z".parse().unwrap();
+        let seconds = |text| pause_of(text, now).map(|pause| pause.as_secs());
+        assert_eq!(seconds("7"), Some(7));
+        assert_eq!(seconds("Thu, 01 Jan 2026 00:01:30 GMT"), Some(90));
+        assert_eq!(["Wed, 31 Dec 2025 23:00:00 GMT", "-1", "soon"].map(seconds), [None; 3]);
     }
 }

@@ -13,8 +13,9 @@ pub(crate) mod web_push;
 use std::time::{Duration, Instant};
 
 use prometheus::{IntCounterVec, IntGauge, Opts, Registry};
+use quorate_state_machine::apply::Response;
 use quorate_state_machine::audit::OF_THE_NODE;
-use quorate_state_machine::{Ask, Caller, Command, Conditions, Envelope, Rejection, SpaceId};
+use quorate_state_machine::{Ask, Caller, Command, Conditions, Envelope, Position, Rejection, SpaceId};
 use tokio::sync::OnceCell;
 use tokio_util::task::TaskTracker;
 
@@ -87,22 +88,41 @@ pub(crate) enum Trouble {
 }
 
 async fn ask<Q: Ask>(app: &App, question: Q, level: Level) -> Result<Q::Answer, Trouble> {
+    ask_from(app, question, level, None).await
+}
+
+/// A read of the node's own, as root.
+pub(crate) async fn ask_from<Q: Ask>(
+    app: &App,
+    question: Q,
+    level: Level,
+    min_position: Option<Position>,
+) -> Result<Q::Answer, Trouble> {
     let options = ReadOptions {
         deadline: Instant::now() + STORE_TIMEOUT,
         level,
-        min_position: None,
+        min_position,
     };
     let answered = app.replica.ask(Caller::Root, question, options).await?;
     answered.answer.map_err(Trouble::Refused)
 }
 
-async fn propose(app: &App, command: Command) -> Result<(), Trouble> {
+pub(crate) async fn propose(app: &App, command: Command) -> Result<(), Trouble> {
+    propose_if(app, command, Conditions::default()).await.map(drop)
+}
+
+/// A write of the node's own, as root.
+pub(crate) async fn propose_if(
+    app: &App,
+    command: Command,
+    conditions: Conditions,
+) -> Result<(Response, Position), Trouble> {
     let envelope = Envelope {
         space: SpaceId::MAIN,
         caller: Caller::Root,
         request_id: OF_THE_NODE.to_owned(),
         idempotency: None,
-        conditions: Conditions::default(),
+        conditions,
         command,
     };
     let options = WriteOptions {
@@ -110,5 +130,5 @@ async fn propose(app: &App, command: Command) -> Result<(), Trouble> {
         redirect: false,
     };
     let written = app.replica.write(envelope, options).await?;
-    written.outcome.response.map(drop).map_err(Trouble::Refused)
+    Ok((written.outcome.response.map_err(Trouble::Refused)?, written.position))
 }

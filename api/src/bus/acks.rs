@@ -1,0 +1,133 @@
+//! Gathers the acknowledgements that one caller sends for one group into few commands. Each is answered after its commit.
+//!
+//! The pause between two commands also paces a member that keeps up: it then gets its changes in batches.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use quorate_state_machine::consumers::{PENDING_MAX, SettleDeliveries};
+use quorate_state_machine::{Conditions, Envelope, Position};
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout_at};
+
+use super::scope_of;
+use crate::app::App;
+use crate::asking::latest;
+use crate::problem::{Kind, Problem};
+use crate::replica::WriteOptions;
+use crate::request::{Call, WriteIntent};
+
+/// From one command's answer to the next command. The first acknowledgement after a quiet time does not wait.
+const GATHERED_FOR: Duration = Duration::from_millis(20);
+/// Pairs of caller and group. Further ones are proposed one by one, as is what no longer fits into a command.
+const GATHERINGS_MAX: usize = 4096;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Key {
+    caller: String,
+    /// It names the group, and says whether a follower redirects.
+    path_and_query: String,
+}
+
+#[derive(Default)]
+pub(super) struct Acks {
+    /// A key is there while its task runs. Held for a look-up, never across an await.
+    waiting: Mutex<HashMap<Key, Option<Batch>>>,
+}
+
+struct Batch {
+    /// Of the first request.
+    envelope: Envelope,
+    options: WriteOptions,
+    command: SettleDeliveries,
+    answers: Vec<oneshot::Sender<Result<Position, Problem>>>,
+}
+
+/// The command has only `acks`.
+pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliveries) -> Result<Position, Problem> {
+    let (envelope, options) = intent.into_envelope(call, command.clone().into())?;
+    let key = Key {
+        caller: scope_of(&envelope.caller),
+        path_and_query: call.path_and_query().to_owned(),
+    };
+    let (answer, answered) = oneshot::channel();
+    let batch = Batch {
+        envelope,
+        options,
+        command,
+        answers: vec![answer],
+    };
+    if let Some(alone) = gather(&call.app, &key, batch) {
+        propose(&call.app, &key, alone).await;
+    }
+    match timeout_at(latest(options.deadline), answered).await {
+        Ok(Ok(answer)) => answer,
+        _ => Err(Problem::new(
+            Kind::CommitUnknown,
+            "the outcome is not known: no answer in time",
+        )),
+    }
+}
+
+/// Gives the batch back if it has to go alone.
+fn gather(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
+    // A condition holds for its own request only. Without ids, nothing would bound the answers of a batch.
+    if batch.envelope.conditions != Conditions::default() || batch.command.acks.is_empty() {
+        return Some(batch);
+    }
+    let mut waiting = app.bus.acks.lock();
+    let is_full = waiting.len() >= GATHERINGS_MAX;
+    match waiting.get_mut(key) {
+        Some(Some(next)) if next.command.acks.len() + batch.command.acks.len() > PENDING_MAX => return Some(batch),
+        Some(Some(next)) => {
+            next.command.acks.extend(batch.command.acks);
+            next.answers.extend(batch.answers);
+            next.options.deadline = next.options.deadline.max(batch.options.deadline);
+        }
+        Some(next) => *next = Some(batch),
+        None if is_full => return Some(batch),
+        None => {
+            waiting.insert(key.clone(), Some(batch));
+            // A task of its own, because a request may be dropped while others wait for its command.
+            tokio::spawn(propose_all(Arc::clone(app), key.clone()));
+        }
+    }
+    None
+}
+
+async fn propose_all(app: Arc<App>, key: Key) {
+    while let Some(batch) = app.bus.acks.take(&key) {
+        propose(&app, &key, batch).await;
+        sleep(GATHERED_FOR).await;
+    }
+}
+
+async fn propose(app: &App, key: &Key, batch: Batch) {
+    let envelope = Envelope {
+        command: batch.command.into(),
+        ..batch.envelope
+    };
+    let committed = app.propose(envelope, batch.options, &key.path_and_query).await;
+    let answer = committed.map(|committed| committed.position);
+    for waiting in batch.answers {
+        // Its request may be gone.
+        let _ = waiting.send(answer.clone());
+    }
+}
+
+impl Acks {
+    /// None ends the key's task.
+    fn take(&self, key: &Key) -> Option<Batch> {
+        let mut waiting = self.lock();
+        let batch = waiting.get_mut(key)?.take();
+        if batch.is_none() {
+            waiting.remove(key);
+        }
+        batch
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<Key, Option<Batch>>> {
+        self.waiting.lock().expect("nothing panics while it holds the lock")
+    }
+}

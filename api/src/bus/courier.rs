@@ -1,0 +1,193 @@
+//! Posts the deliveries of one hook: those of a room one after the other, and rooms side by side.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use http::StatusCode;
+use jiff::Timestamp;
+use quorate_state_machine::Position;
+use quorate_state_machine::changes::{ShowChanges, Shown};
+use quorate_state_machine::consumers::{Delivery, DeliveryId, Nack};
+use quorate_state_machine::hooks::RunningHook;
+use tokio::sync::{Notify, Semaphore, SemaphorePermit};
+
+use super::patience::{self, Breaker, Pass};
+use super::signature::Signer;
+use super::written;
+use crate::app::App;
+use crate::outgoing::NoAnswer;
+use crate::push::ask_from;
+use crate::replica::Level;
+
+/// Requests of one hook at once. More wait.
+const REQUESTS_MAX: usize = 32;
+/// A reason is stored with its delivery. A longer one is cut.
+const REASON_CHARS_MAX: usize = 200;
+
+pub(super) struct Courier {
+    app: Arc<App>,
+    pub(super) hook: RunningHook,
+    signer: Signer,
+    breaker: Breaker,
+    /// One request needs none of the node's places, so that slow hooks cannot starve this one.
+    own_place: Semaphore,
+    more_places: Semaphore,
+    /// Held to add to it or to take it, never across an await.
+    report: Mutex<Report>,
+    pub(super) reported: Notify,
+}
+
+/// What became of deliveries since the driver last asked.
+#[derive(Default)]
+pub(super) struct Report {
+    pub(super) acks: Vec<DeliveryId>,
+    pub(super) nacks: Vec<Nack>,
+    pub(super) unsent: Vec<DeliveryId>,
+    /// The receiver has answered 410.
+    pub(super) is_gone: bool,
+}
+
+struct Failure {
+    /// As the metric names it.
+    outcome: &'static str,
+    reason: String,
+    retry_after: Option<Duration>,
+}
+
+const GONE: &str = "gone";
+
+impl Courier {
+    pub(super) fn new(app: Arc<App>, hook: RunningHook) -> Self {
+        Self {
+            app,
+            signer: Signer::new(&hook.endpoint.secret),
+            hook,
+            breaker: Breaker::new(),
+            own_place: Semaphore::new(1),
+            more_places: Semaphore::new(REQUESTS_MAX - 1),
+            report: Mutex::default(),
+            reported: Notify::new(),
+        }
+    }
+
+    pub(super) fn take_report(&self) -> Report {
+        std::mem::take(&mut self.lock())
+    }
+
+    /// Posts a room's run up to its first failure, and reports on every delivery of it.
+    pub(super) async fn carry(self: Arc<Self>, run: Vec<Delivery>, taken_at: Position) {
+        for (n, delivery) in run.iter().enumerate() {
+            let ids_from = |first: usize| run[first..].iter().map(|delivery| delivery.id);
+            let (pass, _places) = self.turn().await;
+            let Some(change) = self.content(delivery, taken_at).await else {
+                return self.tell(|report| report.unsent.extend(ids_from(n)));
+            };
+            // Boxed, so that the many rooms that wait are small.
+            let posted = Box::pin(self.post(change)).await;
+            pass.end(posted.is_ok());
+            let outcome = posted.as_ref().map_or_else(|failure| failure.outcome, |()| "delivered");
+            self.app.bus.hook_outcomes.with_label_values(&[outcome]).inc();
+            let Err(failure) = posted else {
+                self.tell(|report| report.acks.push(delivery.id));
+                continue;
+            };
+            tracing::debug!(
+                hook = self.hook.hook,
+                reason = failure.reason,
+                "a request of a hook failed"
+            );
+            return self.tell(|report| {
+                report.is_gone |= outcome == GONE;
+                report.nacks.push(failure.nack(delivery));
+                report.unsent.extend(ids_from(n + 1));
+            });
+        }
+    }
+
+    /// The breaker comes first, so that a hook which waits for it holds no places.
+    async fn turn(&self) -> (Pass<'_>, [Option<SemaphorePermit<'_>>; 2]) {
+        loop {
+            let pass = self.breaker.pass().await;
+            let shared = async {
+                [
+                    self.more_places.acquire().await.ok(),
+                    self.app.bus.requests.acquire().await.ok(),
+                ]
+            };
+            let places = tokio::select! {
+                biased;
+                own = self.own_place.acquire() => [own.ok(), None],
+                both = shared => both,
+            };
+            if pass.holds() {
+                return (pass, places);
+            }
+        }
+    }
+
+    /// It is read just before it is sent, because a message may have been redacted while it waited.
+    async fn content(&self, delivery: &Delivery, taken_at: Position) -> Option<Shown> {
+        let items = &[delivery.item];
+        let shown = ask_from(&self.app, ShowChanges { items }, Level::Local, Some(taken_at)).await;
+        shown.ok()?.pop()
+    }
+
+    async fn post(&self, change: Shown) -> Result<(), Failure> {
+        let now = Timestamp::now();
+        let id = format!("msg_{}_{}", self.hook.id, change.item.position).replace('.', "-");
+        let body = written::hook_event(change, now.as_millisecond().try_into().unwrap_or_default());
+        let headers = self.signer.headers(&id, now.as_second(), &body);
+        let answer = self.app.outgoing.post(&self.hook.endpoint.url, headers, body).await;
+        let answer = answer.map_err(Failure::unanswered)?;
+        if answer.status.is_success() {
+            return Ok(());
+        }
+        Err(Failure {
+            outcome: if answer.status == StatusCode::GONE {
+                GONE
+            } else {
+                "refused"
+            },
+            reason: format!("the receiver answered {}", answer.status.as_u16()),
+            retry_after: answer.retry_after,
+        })
+    }
+
+    fn tell(&self, add: impl FnOnce(&mut Report)) {
+        add(&mut self.lock());
+        self.reported.notify_one();
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Report> {
+        self.report.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+impl Failure {
+    fn unanswered(error: NoAnswer) -> Self {
+        let words = error.to_string();
+        Self {
+            outcome: match error {
+                NoAnswer::Forbidden => "forbidden",
+                NoAnswer::NotSent(_) => "unreachable",
+                NoAnswer::Unknown(_) => "unanswered",
+            },
+            // The words may quote the receiver's certificate, and the store refuses control characters.
+            reason: words
+                .chars()
+                .filter(|c| !c.is_control())
+                .take(REASON_CHARS_MAX)
+                .collect(),
+            retry_after: None,
+        }
+    }
+
+    fn nack(self, delivery: &Delivery) -> Nack {
+        let pause = patience::pause(delivery.failures + 1, self.retry_after, rand::random());
+        Nack {
+            id: delivery.id,
+            delay_ms: pause.as_millis() as u64,
+            reason: Some(self.reason),
+        }
+    }
+}

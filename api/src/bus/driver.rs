@@ -1,0 +1,185 @@
+//! Runs one hook in rounds: record what became of deliveries, take new ones, and give each room's run to a task.
+//!
+//! A round costs at most two commands, however many changes it moves, and slow rooms go on through many rounds.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_state_machine::consumers::{
+    DELIVERIES_MAX, Delivery, Peek, Peeked, Queue, Runner, SettleDeliveries, TakeDeliveries, Taken,
+};
+use quorate_state_machine::hooks::{PauseHook, RunningHook};
+use quorate_state_machine::{Conditions, Topic};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use super::courier::Courier;
+use crate::app::App;
+use crate::metrics::Gauged;
+use crate::push::{Trouble, ask_from, propose, propose_if};
+use crate::replica::{Level, ReplicaError};
+
+/// The least time from one round to the next.
+const ROUND: Duration = Duration::from_millis(50);
+/// Every write wakes all hooks. Those that have nothing to do wait this long for each hook that runs, so that all of them
+/// together look at most 1,000 times a second.
+const IDLE_ROUND_PER_HOOK: Duration = Duration::from_millis(1);
+/// After the store has failed.
+const RETRY_AFTER: Duration = Duration::from_millis(250);
+/// While so many rooms are under way, the hook takes nothing more.
+const ROOMS_MAX: usize = 256;
+
+/// Runs until `stop` is cancelled. Requests that are in flight then are given up, and the next driver repeats them.
+pub(super) async fn run(app: Arc<App>, hook: RunningHook, term: u64, stop: CancellationToken) {
+    let _running = Gauged::new(&app.bus.hooks_running);
+    let mut driver = Driver {
+        runner: Runner {
+            term,
+            run: rand::random(),
+        },
+        unsettled: SettleDeliveries {
+            queue: Queue::hook(&hook.hook),
+            acks: Vec::new(),
+            nacks: Vec::new(),
+            unsent: Vec::new(),
+        },
+        courier: Arc::new(Courier::new(Arc::clone(&app), hook)),
+        rooms: JoinSet::new(),
+        is_gone: false,
+        app,
+    };
+    stop.run_until_cancelled(driver.drive()).await;
+    driver.rooms.shutdown().await;
+    if let Err(error) = driver.settle().await {
+        tracing::debug!(%error, "failed to record the last deliveries of a hook");
+    }
+}
+
+struct Driver {
+    app: Arc<App>,
+    courier: Arc<Courier>,
+    runner: Runner,
+    rooms: JoinSet<()>,
+    /// Kept until the store has answered. Nothing is taken meanwhile, so the queue's window bounds it.
+    unsettled: SettleDeliveries,
+    /// The receiver has answered 410.
+    is_gone: bool,
+}
+
+impl Driver {
+    async fn drive(&mut self) {
+        self.app.outgoing.prepare().await;
+        let mut writes = self.app.replica.watch(Topic::Journal);
+        loop {
+            let began = Instant::now();
+            writes.mark_unchanged();
+            let due = match self.round().await {
+                Ok(due) => due,
+                Err(error) => {
+                    tracing::debug!(hook = self.courier.hook.hook, %error, "a hook has to wait");
+                    sleep(RETRY_AFTER).await;
+                    continue;
+                }
+            };
+            let due_at = Instant::now() + due.unwrap_or_default();
+            let hooks = u32::try_from(self.app.bus.hooks_running.get()).unwrap_or_default();
+            let is_idle = self.rooms.is_empty() && due != Some(Duration::ZERO);
+            sleep_until(began + ROUND.max(IDLE_ROUND_PER_HOOK * hooks * u32::from(is_idle))).await;
+            tokio::select! {
+                Ok(()) = writes.changed() => {}
+                () = self.courier.reported.notified() => {}
+                () = sleep_until(due_at), if due.is_some() => {}
+            }
+        }
+    }
+
+    /// Returns when the next round is due, even if nothing is written or reported.
+    async fn round(&mut self) -> Result<Option<Duration>, Trouble> {
+        while let Some(ended) = self.rooms.try_join_next() {
+            if ended.is_err() {
+                // The task has panicked, and nobody would settle its run.
+                self.begin_again().await;
+            }
+        }
+        self.settle().await?;
+        if self.is_gone {
+            return self.pause().await.map(|()| None);
+        }
+        if self.rooms.len() >= ROOMS_MAX {
+            return Ok(Some(ROUND));
+        }
+        let (queue, taker, runner) = (self.unsettled.queue.clone(), rand::random(), Some(self.runner));
+        let peek = Peek {
+            queue: queue.clone(),
+            taker,
+            runner,
+            now_ms: self.app.replica.status().elapsed_ms,
+        };
+        if let Peeked::Wait { due_in_ms } = ask_from(&self.app, peek, Level::Local, None).await? {
+            return Ok(due_in_ms.map(Duration::from_millis));
+        }
+        let take = TakeDeliveries {
+            queue,
+            max: DELIVERIES_MAX,
+            taker,
+            runner,
+        };
+        self.take(take).await.map(|()| Some(Duration::ZERO))
+    }
+
+    async fn take(&mut self, take: TakeDeliveries) -> Result<(), Trouble> {
+        // The name may belong to another hook by now, whose changes must not go to this URL.
+        let unchanged = Conditions {
+            if_match: Some(self.courier.hook.rev),
+            ..Conditions::default()
+        };
+        let answer = propose_if(&self.app, take.into(), unchanged).await;
+        if matches!(answer, Err(Trouble::Replica(ReplicaError::CommitUnknown(_)))) {
+            self.begin_again().await;
+        }
+        let (done, position) = answer?;
+        let Taken { deliveries, lost } = Taken::try_from(done).expect("a take is answered with what it took");
+        if let Some(lost) = lost {
+            let hook = &self.courier.hook.hook;
+            tracing::warn!(hook, from = %lost.from, to = %lost.to, "a hook fell behind the changes that are kept");
+        }
+        let mut runs: BTreeMap<_, Vec<Delivery>> = BTreeMap::new();
+        for delivery in deliveries {
+            runs.entry(delivery.item.room()).or_default().push(delivery);
+        }
+        for run in runs.into_values() {
+            self.rooms.spawn(Arc::clone(&self.courier).carry(run, position));
+        }
+        Ok(())
+    }
+
+    /// For leases that no task has. They never time out, but the take of another runner ends them all.
+    async fn begin_again(&mut self) {
+        self.rooms.shutdown().await;
+        self.runner.run = rand::random();
+    }
+
+    async fn settle(&mut self) -> Result<(), Trouble> {
+        let (report, all) = (self.courier.take_report(), &mut self.unsettled);
+        self.is_gone |= report.is_gone;
+        all.acks.extend(report.acks);
+        all.nacks.extend(report.nacks);
+        all.unsent.extend(report.unsent);
+        if all.acks.is_empty() && all.nacks.is_empty() && all.unsent.is_empty() {
+            return Ok(());
+        }
+        propose(&self.app, all.clone().into()).await?;
+        (all.acks, all.nacks, all.unsent) = Default::default();
+        Ok(())
+    }
+
+    async fn pause(&mut self) -> Result<(), Trouble> {
+        self.rooms.shutdown().await;
+        self.settle().await?;
+        let (hook, rev) = (self.courier.hook.hook.clone(), self.courier.hook.rev);
+        tracing::info!(hook, "pausing a hook whose receiver answered 410");
+        propose(&self.app, PauseHook { hook, rev }.into()).await
+    }
+}

@@ -1,0 +1,96 @@
+//! What a node does for the change feed, consumer groups and hooks (docs/BUS.md). The queues themselves are in the state.
+//!
+//! For groups: `poll` waits for changes, and `acks` gathers acknowledgements. For outgoing hooks, start at `runner`, which
+//! keeps a `driver` for each hook on the leader. A driver takes and settles deliveries, and `courier` posts them.
+
+pub(crate) mod acks;
+mod courier;
+mod driver;
+mod patience;
+pub(crate) mod poll;
+mod runner;
+pub(crate) mod signature;
+pub(crate) mod slack;
+pub(crate) mod written;
+
+use std::time::Duration;
+
+use prometheus::{IntCounter, IntCounterVec, IntGauge, Opts, Registry};
+use quorate_state_machine::Caller;
+use tokio::sync::Semaphore;
+use tokio_util::task::TaskTracker;
+
+use self::acks::Acks;
+use self::poll::Turns;
+pub(crate) use self::runner::run;
+
+/// The token in this path says who asks, not the headers.
+pub(crate) const INCOMING_ROUTE: &str = "/in/{token}";
+
+/// Requests of all hooks at once, besides one that each hook may always make. More wait.
+const REQUESTS_MAX: usize = 512;
+/// How long a node that stops tries to record what its hooks have delivered. What it fails to record is sent again.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(crate) struct Bus {
+    acks: Acks,
+    turns: Turns,
+    requests: Semaphore,
+    drivers: TaskTracker,
+    hook_outcomes: IntCounterVec,
+    hooks_running: IntGauge,
+    pub(crate) deliveries: IntCounter,
+    pub(crate) redeliveries: IntCounter,
+}
+
+impl Bus {
+    pub(crate) fn new(registry: &Registry) -> Self {
+        let counters = |name: &str, help: &str, label: &str| {
+            let counters = IntCounterVec::new(Opts::new(name, help), &[label]).expect("the names are valid");
+            let registered = registry.register(Box::new(counters.clone()));
+            registered.expect("a registry serves one router");
+            counters
+        };
+        let deliveries = counters(
+            "quorate_consumer_deliveries_total",
+            "Deliveries that this node gave to members of groups.",
+            "attempt",
+        );
+        let hook_outcomes = counters(
+            "quorate_hook_requests_total",
+            "Requests of outgoing hooks, by what became of them.",
+            "outcome",
+        );
+        let hooks_running = IntGauge::new("quorate_hooks_running", "Outgoing hooks that this node runs.")
+            .expect("the name and help are valid");
+        let registered = registry.register(Box::new(hooks_running.clone()));
+        registered.expect("a registry serves one router");
+        Self {
+            acks: Acks::default(),
+            turns: Turns::default(),
+            requests: Semaphore::new(REQUESTS_MAX),
+            drivers: TaskTracker::new(),
+            hook_outcomes,
+            hooks_running,
+            deliveries: deliveries.with_label_values(&["first"]),
+            redeliveries: deliveries.with_label_values(&["repeated"]),
+        }
+    }
+
+    /// Waits for the drivers, which have begun to stop.
+    pub(crate) async fn finish(&self) {
+        self.drivers.close();
+        if tokio::time::timeout(FINISH_TIMEOUT, self.drivers.wait()).await.is_err() {
+            tracing::debug!("the next leader may repeat the last requests of hooks");
+        }
+    }
+}
+
+/// A text that no other caller has.
+pub(crate) fn scope_of(caller: &Caller) -> String {
+    match caller {
+        Caller::Root => "root".to_owned(),
+        Caller::User(user) => format!("user {user}"),
+        Caller::Session(hash) => format!("session {:x?}", hash.0),
+    }
+}

@@ -1,0 +1,60 @@
+//! The headers by which a receiver knows that a request is ours, as <https://www.standardwebhooks.com> has them.
+
+use aws_lc_rs::hmac;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::{HeaderMap, HeaderName, HeaderValue, header};
+
+const ID: HeaderName = HeaderName::from_static("webhook-id");
+const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
+const SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
+
+/// The secret in the form that the receivers' libraries take.
+pub(crate) fn shown_secret(secret: &[u8]) -> String {
+    format!("whsec_{}", STANDARD.encode(secret))
+}
+
+pub(super) struct Signer(hmac::Key);
+
+impl Signer {
+    pub(super) fn new(secret: &[u8]) -> Self {
+        Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
+    }
+
+    /// `id` is visible ASCII without a dot, because dots separate the signed parts. `now_s` is the time of this attempt.
+    pub(super) fn headers(&self, id: &str, now_s: i64, body: &[u8]) -> HeaderMap {
+        let mut signed = hmac::Context::with_key(&self.0);
+        signed.update(format!("{id}.{now_s}.").as_bytes());
+        signed.update(body);
+        let signature = format!("v1,{}", STANDARD.encode(signed.sign()));
+        let value = |text: &str| HeaderValue::from_str(text).expect("an id and base64 are visible ASCII");
+        HeaderMap::from_iter([
+            (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
+            (ID, value(id)),
+            (TIMESTAMP, HeaderValue::from(now_s)),
+            (SIGNATURE, value(&signature)),
+        ])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The expected values were computed with Python's `hmac` and `base64`.
+    #[test]
+    fn a_signature_is_the_one_that_another_implementation_makes() {
+        let secret: Vec<u8> = (0..32).collect();
+        assert_eq!(
+            shown_secret(&secret),
+            "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="
+        );
+        let headers = Signer::new(&secret).headers("msg_7_1-1-9", 1_767_225_600, r#"{"text":"Grüße"}"#.as_bytes());
+        assert_eq!(headers["webhook-id"], "msg_7_1-1-9");
+        assert_eq!(headers["webhook-timestamp"], "1767225600");
+        assert_eq!(
+            headers["webhook-signature"],
+            "v1,aFCESvLKYLj7xJjEK8DiPG8OBeMZG55EwXJgfzCBd6c="
+        );
+    }
+}

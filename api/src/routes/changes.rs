@@ -1,0 +1,123 @@
+//! The feed of all changes, and what groups and hooks share with it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::Code;
+use quorate_state_machine::changes::{ChangeKind, ChangesPage, ListChanges, Start, Wanted};
+use quorate_state_machine::consumers::DELIVERIES_MAX;
+use serde_json::json;
+
+use super::Table;
+use crate::bus::poll::{self, Poll};
+use crate::bus::written::Object;
+use crate::checks;
+use crate::operation::{Operation, Parameter, WAIT_MS};
+use crate::params::number;
+use crate::problem::Problem;
+use crate::reply::{self, With};
+use crate::request::Call;
+
+const COUNT_DEFAULT: u32 = 100;
+
+const POSITION: Parameter = Parameter::optional(
+    "position",
+    || json!({"type": "string", "pattern": r"^(now|start|[0-9]+\.[0-9]+\.[0-9]+(\.[0-9]+)?)$", "default": "now"}),
+    "`now`, `start` (the oldest change that is kept), or the position of an earlier answer.",
+);
+const LIMIT: Parameter = Parameter::optional(
+    "limit",
+    || json!({"type": "integer", "minimum": 1, "maximum": DELIVERIES_MAX, "default": COUNT_DEFAULT}),
+    "At most so many changes.",
+);
+const ROOM: Parameter = Parameter::optional(
+    "room",
+    || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
+    "Only this room.",
+);
+const EVENTS: Parameter = Parameter::optional(
+    "events",
+    || json!({"type": "string", "pattern": "^[a-z_]+(,[a-z_]+)*$", "examples": ["message,record"]}),
+    "Only these events, separated by commas.",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    table.section("Changes").add(
+        Operation::read("/v1/changes", "listChanges", "Read every change of the store, in order")
+            .about("For admins and services. Ask again with the `position` of the answer, at once if it says `more`.")
+            .query(&[POSITION, LIMIT, WAIT_MS, ROOM, EVENTS])
+            .answers::<wire::ChangePage>(200)
+            .errors(&[Code::Forbidden, Code::NotFound, Code::Conflict]),
+        list,
+    )
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let events = params
+        .get("events")
+        .map(|list| list.split(',').map(str::to_owned).collect());
+    let mut question = ListChanges {
+        from: params.get("position").map_or(Ok(Start::Now), start)?,
+        wanted: wanted(params.get("room").map(str::to_owned), events)?,
+        limit: count("limit", params.get("limit").map(|text| number(text).unwrap_or(0)))?,
+    };
+    let wait_ms = params.wait_ms()?;
+    let mut intent = call.read_intent(&params)?;
+    let mut poll = Poll::new(&call, &intent.caller()?, wait_ms);
+    let read = loop {
+        let read = call.read(intent, question.clone()).await?;
+        if !read.answer.changes.is_empty() {
+            break read;
+        }
+        question.from = Start::After(read.answer.next);
+        if !poll.again(read.answer.more.then_some(Duration::ZERO)).await? {
+            break read;
+        }
+        intent = poll::locally(&call)?;
+    };
+    let ChangesPage { changes, next, more } = read.answer;
+    let page = Object::default()
+        .list("changes", changes.into_iter().map(|it| Object::default().change(it)))
+        .field("position", &next.to_string())
+        .field("more", &more);
+    Ok(reply::json_bytes(StatusCode::OK, page.end()).with_position(read.position))
+}
+
+/// How many changes one answer may have.
+pub(super) fn count(what: &str, asked: Option<u64>) -> Result<u32, Problem> {
+    let count = asked.map_or(Some(COUNT_DEFAULT), |asked| asked.try_into().ok());
+    count
+        .filter(|count| (1..=DELIVERIES_MAX).contains(count))
+        .ok_or_else(|| Problem::bad_request(format!("{what} must be a number from 1 to {DELIVERIES_MAX}")))
+}
+
+pub(super) fn start(text: &str) -> Result<Start, Problem> {
+    let bad = |_| Problem::bad_request("position must be now, start or the position of an earlier answer");
+    match text {
+        "now" => Ok(Start::Now),
+        "start" => Ok(Start::Oldest),
+        _ => text.parse().map(Start::After).map_err(bad),
+    }
+}
+
+pub(super) fn wanted(room: Option<String>, events: Option<Vec<String>>) -> Result<Wanted, Problem> {
+    room.as_ref().map_or(Ok(()), |room| checks::name("room", room))?;
+    let events = events.as_deref().map(kinds).transpose()?;
+    Ok(Wanted { room, events })
+}
+
+fn kinds(events: &[String]) -> Result<BTreeSet<ChangeKind>, Problem> {
+    let kinds: Option<BTreeSet<_>> = events.iter().map(|event| ChangeKind::named(event)).collect();
+    kinds.filter(|kinds| !kinds.is_empty()).ok_or_else(|| {
+        let all = names(ChangeKind::ALL.iter().copied()).join(", ");
+        Problem::bad_request(format!("events must name one or more of: {all}"))
+    })
+}
+
+pub(super) fn names(kinds: impl IntoIterator<Item = ChangeKind>) -> Vec<String> {
+    kinds.into_iter().map(|kind| kind.name().to_owned()).collect()
+}

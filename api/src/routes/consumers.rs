@@ -1,0 +1,262 @@
+//! Consumer groups: their settings and their dead letters.
+
+mod deliveries;
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::changes::{Item, ShowChanges, Shown};
+use quorate_state_machine::consumers::{
+    ATTEMPTS, ATTEMPTS_DEFAULT, DELIVERIES_MAX, DeleteQueue, DeliveryState, GetQueue, Letter, ListLetters, ListQueues,
+    Lost, PutGroup, Queue, QueueInfo, QueueKind, Requeue, Requeued, VISIBILITY_MS, VISIBILITY_MS_DEFAULT,
+};
+use quorate_state_machine::{Code, Listed, Position};
+
+use super::{Table, changes, page_of, with_next_link};
+use crate::bus::poll;
+use crate::bus::written::Object;
+use crate::cursor::{self, List};
+use crate::header_names::IDEMPOTENCY_KEY;
+use crate::operation::Operation;
+use crate::params::Params;
+use crate::problem::Problem;
+use crate::reply::{self, With};
+use crate::request::Call;
+
+const LIST: List = List('c');
+const DEAD: List = List('d');
+
+pub(super) fn routes(table: Table) -> Table {
+    const ONE: &str = "/v1/consumers/{group}";
+    let of_group = |operation: Operation| {
+        operation
+            .segment::<wire::schema::Name>("group", "The group's name, percent-encoded.")
+            .errors(&[Code::Forbidden])
+    };
+    let post = |path, id, summary| of_group(Operation::post(path, id, summary)).errors(&[Code::Conflict]);
+    table
+        .section("Consumer groups")
+        .add(
+            Operation::read("/v1/consumers", "listGroups", "List the consumer groups")
+                .list::<wire::GroupList>()
+                .errors(&[Code::Forbidden]),
+            list,
+        )
+        .add(
+            of_group(Operation::put(ONE, "putGroup", "Make a group, or replace its settings"))
+                .about("For admins and services. `position` moves an existing group and drops what is pending.")
+                .optional_json::<wire::PutGroup>()
+                .moving_entity::<wire::Group>()
+                .errors(&[Code::Conflict, Code::PositionExpired]),
+            put,
+        )
+        .add(
+            of_group(Operation::read(ONE, "getGroup", "Read a group's settings and progress"))
+                .moving_entity::<wire::Group>(),
+            get,
+        )
+        .add(
+            of_group(Operation::delete(ONE, "deleteGroup", "Delete a group"))
+                .no_content()
+                .errors(&[Code::Conflict]),
+            delete,
+        )
+        .add(
+            post(
+                "/v1/consumers/{group}/next",
+                "nextDeliveries",
+                "Take the next changes of a group",
+            )
+            .about("A repetition with the same `Idempotency-Key` gets the same deliveries while they are out.")
+            .without_key()
+            .optional_json::<wire::Next>()
+            .answers::<wire::Deliveries>(200)
+            .header(IDEMPOTENCY_KEY),
+            deliveries::next,
+        )
+        .add(
+            post("/v1/consumers/{group}/ack", "ack", "Acknowledge deliveries")
+                .about("Safe to repeat. Deliveries that are no longer out are ignored.")
+                .without_key()
+                .json::<wire::Acknowledge>()
+                .no_content(),
+            deliveries::ack,
+        )
+        .add(
+            post("/v1/consumers/{group}/nack", "nack", "Give deliveries back")
+                .about("Safe to repeat. The later deliveries of their rooms go back too.")
+                .without_key()
+                .json::<wire::Nack>()
+                .no_content(),
+            deliveries::nack,
+        )
+        .add(
+            of_group(Operation::read(
+                "/v1/consumers/{group}/dead",
+                "listDeadLetters",
+                "List what failed too often",
+            ))
+            .list::<wire::DeadList>(),
+            dead,
+        )
+        .add(
+            post(
+                "/v1/consumers/{group}/dead/requeue",
+                "requeue",
+                "Deliver dead letters again",
+            )
+            .about("Without `positions`, the oldest 1,000, as far as the group has room for them.")
+            .optional_json::<wire::Requeue>()
+            .answers::<wire::Requeued>(200),
+            requeue,
+        )
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let ((after, limit), kind) = (page_of(&params, LIST)?, QueueKind::Group);
+    let intent = call.read_intent(&params)?;
+    let read = call.read(intent, ListQueues { kind, after, limit }).await?;
+    let list = wire::GroupList {
+        consumers: read.answer.items.iter().map(shown).collect(),
+        next_cursor: read.answer.next.map(|last| cursor::encode(LIST, &last)),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let body: wire::PutGroup = call.json_or_default()?;
+    let intent = call.write_intent()?;
+    let command = PutGroup {
+        group: call.name("group")?,
+        position: body.position.as_deref().map(changes::start).transpose()?,
+        wanted: changes::wanted(body.room, body.events)?,
+        visibility_ms: body.visibility_ms.unwrap_or(VISIBILITY_MS_DEFAULT),
+        attempts_max: body.attempts_max.unwrap_or(ATTEMPTS_DEFAULT),
+    };
+    within("visibility_ms", command.visibility_ms, VISIBILITY_MS.into_inner())?;
+    within("attempts_max", command.attempts_max, ATTEMPTS.into_inner())?;
+    let committed = call.write(intent, command).await?;
+    let response = reply::json(StatusCode::OK, &shown(&committed.done))?;
+    Ok(response.with_etag(committed.done.rev.0).with_commit(&committed))
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let queue = Queue::group(call.name("group")?);
+    let read = call.read(intent, GetQueue { queue }).await?;
+    let response = reply::json(StatusCode::OK, &shown(&read.answer))?;
+    Ok(response.with_etag(read.answer.rev.0).with_position(read.position))
+}
+
+async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let queue = Queue::group(call.name("group")?);
+    let committed = call.write(intent, DeleteQueue { queue }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+/// Of the first items, as many as one answer holds. This node may be behind the state that named them.
+async fn contents(call: &Call, items: Vec<Item>, named_at: Position) -> Result<Vec<Shown>, Problem> {
+    let mut intent = poll::locally(call)?;
+    intent.options.min_position = Some(named_at);
+    Ok(call.read(intent, ShowChanges { items: &items }).await?.answer)
+}
+
+fn parsed<T: std::str::FromStr>(field: &str, what: &str, texts: &[String]) -> Result<Vec<T>, Problem> {
+    within(
+        &format!("the number of {field}"),
+        texts.len(),
+        (0, DELIVERIES_MAX as usize),
+    )?;
+    let bad = |text| Problem::bad_request(format!("{field}: {text:?} is not {what}"));
+    texts.iter().map(|text| text.parse().map_err(|_| bad(text))).collect()
+}
+
+fn within<T: PartialOrd + std::fmt::Display>(what: &str, value: T, (least, most): (T, T)) -> Result<(), Problem> {
+    if value < least || value > most {
+        return Err(Problem::bad_request(format!(
+            "{what} is {least} to {most}, not {value}"
+        )));
+    }
+    Ok(())
+}
+
+async fn dead(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = letters_page(&params, DEAD)?;
+    let intent = call.read_intent(&params)?;
+    let question = ListLetters {
+        queue: Queue::group(call.name("group")?),
+        state: DeliveryState::Dead,
+        after,
+        limit,
+    };
+    let read = call.read(intent, question).await?;
+    let Listed { items, next } = read.answer;
+    let contents = contents(&call, items.iter().map(|it| it.item).collect(), read.position).await?;
+    let cut_at = contents.last().filter(|_| contents.len() < items.len());
+    let next = cut_at.map(|last| last.item.position).or(next);
+    let next = next.map(|last| cursor::encode(DEAD, &last.to_string()));
+    let written = |(letter, change): (Letter, Shown)| {
+        Object::default()
+            .change(change)
+            .field("attempts", &letter.attempts)
+            .optional("reason", letter.reason)
+    };
+    let list = Object::default()
+        .list("dead", items.into_iter().zip(contents).map(written))
+        .optional("next_cursor", next.as_ref());
+    let response = reply::json_bytes(StatusCode::OK, list.end()).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next.as_deref()))
+}
+
+/// `limit` and `cursor` of a list that is in the order of the feed.
+pub(super) fn letters_page(params: &Params, list: List) -> Result<(Option<Position>, u32), Problem> {
+    let (after, limit) = page_of(params, list)?;
+    let after = after.map(|after| after.parse()).transpose();
+    let after = after.map_err(|_| Problem::bad_request("the cursor is not one of this list"))?;
+    Ok((after, limit))
+}
+
+async fn requeue(call: Call) -> Result<Response, Problem> {
+    let wire::Requeue { positions } = call.json_or_default()?;
+    let positions = positions.map(|all| parsed("positions", "a position", &all));
+    let (positions, intent) = (positions.transpose()?, call.write_intent()?);
+    let queue = Queue::group(call.name("group")?);
+    let committed = call.write(intent, Requeue { queue, positions }).await?;
+    let Requeued { requeued, left } = committed.done;
+    Ok(reply::json(StatusCode::OK, &wire::Requeued { requeued, left })?.with_commit(&committed))
+}
+
+fn shown(group: &QueueInfo) -> wire::Group {
+    wire::Group {
+        group: group.name.clone(),
+        room: group.wanted.room.clone(),
+        events: group.wanted.events.clone().map(changes::names),
+        visibility_ms: group.visibility_ms,
+        attempts_max: group.attempts_max,
+        progress: progress(group),
+    }
+}
+
+pub(super) fn progress(queue: &QueueInfo) -> wire::Progress {
+    wire::Progress {
+        rev: queue.rev.0,
+        position: queue.position.to_string(),
+        behind: queue.behind,
+        pending: queue.pending,
+        dead: queue.counters.dead,
+        dropped: queue.counters.dropped,
+        delivered: queue.counters.delivered,
+        redelivered: queue.counters.redelivered,
+        acked: queue.counters.acked,
+        lost: queue.lost.map(shown_lost),
+    }
+}
+
+fn shown_lost(Lost { from, to }: Lost) -> wire::Lost {
+    let (from, to) = (from.to_string(), to.to_string());
+    wire::Lost { from, to }
+}

@@ -1,0 +1,147 @@
+//! What the members of a group do: take deliveries, acknowledge them, and give them back.
+
+use std::time::Duration;
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_state_machine::changes::Shown;
+use quorate_state_machine::consumers::{
+    Delivery, DeliveryId, Nack, Peek, Peeked, Queue, SettleDeliveries, TakeDeliveries, Taken, VISIBILITY_MS,
+};
+use quorate_state_machine::{Caller, Conditions, Position, fields};
+
+use super::{contents, parsed, shown_lost, within};
+use crate::bus::poll::{self, Poll};
+use crate::bus::written::Object;
+use crate::bus::{acks, scope_of};
+use crate::operation::WAIT_MS_MAX;
+use crate::problem::Problem;
+use crate::reply::{self, With};
+use crate::request::Call;
+use crate::routes::changes;
+use crate::{answer, checks, headers, token};
+
+/// Proposes a take only when a look says that it will bring something.
+pub(super) async fn next(call: Call) -> Result<Response, Problem> {
+    let wire::Next { max, wait_ms } = call.json_or_default()?;
+    let (max, wait_ms) = (changes::count("max", max.map(u64::from))?, wait_ms.unwrap_or(0));
+    within("wait_ms", wait_ms, (0, WAIT_MS_MAX))?;
+    let mut intent = call.read_intent(&call.params()?)?;
+    // The first look is as fresh as any write, so there is no position to wait for.
+    intent.options.min_position = None;
+    let caller = call.write_intent()?.caller();
+    let group = call.name("group")?;
+    let caller = caller?;
+    let take = TakeDeliveries {
+        queue: Queue::group(&group),
+        max,
+        taker: taker(&caller, headers::idempotency_key(&call.parts.headers)?),
+        runner: None,
+    };
+    // Only a command can refuse a condition.
+    let mut must_take = headers::conditions(&call.parts.headers)? != Conditions::default();
+    let (mut poll, mut turn) = (Poll::new(&call, &caller, wait_ms), None);
+    loop {
+        let peek = Peek {
+            queue: take.queue.clone(),
+            taker: take.taker,
+            runner: None,
+            now_ms: call.app.replica.status().elapsed_ms,
+        };
+        let peeked = call.read(intent, peek).await?;
+        let (taken, due_in_ms) = match (peeked.answer, std::mem::take(&mut must_take)) {
+            (Peeked::Wait { due_in_ms }, false) => (None, due_in_ms),
+            _ => {
+                let intent = call.write_intent()?.without_key();
+                (Some(call.write(intent, take.clone()).await?), Some(0))
+            }
+        };
+        drop(turn.take());
+        if let Some(taken) = taken.filter(|taken| taken.done != Taken::default()) {
+            let delivered = deliver(&call, take.queue, taken.done, taken.position).await;
+            return delivered.map_err(Problem::with_outcome_unknown);
+        }
+        if poll.again(due_in_ms.map(Duration::from_millis)).await? {
+            turn = poll.turn(&group).await;
+        }
+        if turn.is_none() {
+            return Ok(reply::json(StatusCode::OK, &wire::Deliveries::default())?.with_position(peeked.position));
+        }
+        intent = poll::locally(&call)?;
+    }
+}
+
+/// The same caller with the same key is the same taker, on every node.
+fn taker(caller: &Caller, key: Option<String>) -> u128 {
+    key.map_or_else(rand::random, |key| {
+        let hash = token::hex_of(&[&scope_of(caller), &key]);
+        u128::from_str_radix(&hash[..32], 16).expect("32 hex digits are 128 bits")
+    })
+}
+
+async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Result<Response, Problem> {
+    let Taken { deliveries, lost } = taken;
+    let contents = contents(call, deliveries.iter().map(|it| it.item).collect(), at).await?;
+    let (sent, unsent) = deliveries.split_at(contents.len());
+    if !unsent.is_empty() {
+        let unsent = unsent.iter().map(|delivery| delivery.id).collect();
+        let give_back = SettleDeliveries {
+            unsent,
+            ..settle(queue)
+        };
+        // If this fails, they come back when their time is over.
+        let _ = call.write(call.write_intent()?.without_key(), give_back).await;
+    }
+    let repeated = sent.iter().filter(|delivery| delivery.attempt > 1).count() as u64;
+    call.app.bus.redeliveries.inc_by(repeated);
+    call.app.bus.deliveries.inc_by(sent.len() as u64 - repeated);
+    let written = |(delivery, change): (&Delivery, Shown)| {
+        Object::default()
+            .field("id", &delivery.id.to_string())
+            .field("attempt", &delivery.attempt)
+            .change(change)
+    };
+    let body = Object::default()
+        .list("deliveries", sent.iter().zip(contents).map(written))
+        .optional("lost", lost.map(shown_lost));
+    let response = reply::json_bytes(StatusCode::OK, body.end()).with_position(at);
+    answer::held(&call.app.answers, response)
+}
+
+pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
+    let wire::Acknowledge { ids } = call.json()?;
+    let (acks, intent) = (delivery_ids(&ids)?, call.write_intent()?.without_key());
+    let queue = Queue::group(call.name("group")?);
+    let position = acks::ack(&call, intent, SettleDeliveries { acks, ..settle(queue) }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
+}
+
+pub(super) async fn nack(call: Call) -> Result<Response, Problem> {
+    let wire::Nack { ids, delay_ms, reason } = call.json()?;
+    let delay_ms = delay_ms.unwrap_or(0);
+    within("delay_ms", delay_ms, (0, *VISIBILITY_MS.end()))?;
+    checks::optional(reason.as_deref(), fields::reason)?;
+    let nack = |id| {
+        let reason = reason.clone();
+        Nack { id, delay_ms, reason }
+    };
+    let nacks = delivery_ids(&ids)?.into_iter().map(nack).collect();
+    let intent = call.write_intent()?.without_key();
+    let queue = Queue::group(call.name("group")?);
+    let committed = call.write(intent, SettleDeliveries { nacks, ..settle(queue) }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn settle(queue: Queue) -> SettleDeliveries {
+    SettleDeliveries {
+        queue,
+        acks: Vec::new(),
+        nacks: Vec::new(),
+        unsent: Vec::new(),
+    }
+}
+
+fn delivery_ids(ids: &[String]) -> Result<Vec<DeliveryId>, Problem> {
+    parsed("ids", "the id of a delivery", ids)
+}

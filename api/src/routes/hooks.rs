@@ -1,0 +1,193 @@
+//! Outgoing hooks: their settings, and what became of their deliveries. `bus` posts them.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire::{self, HookDeliveryState};
+use quorate_state_machine::Code;
+use quorate_state_machine::consumers::{
+    DeleteQueue, DeliveryState, GetQueue, Letter, ListLetters, ListQueues, Queue, QueueInfo, QueueKind, Requeue,
+};
+use quorate_state_machine::hooks::{Endpoint, Hook, PutHook};
+use quorate_state_machine::push::URL_BYTES_MAX;
+use serde_json::json;
+
+use super::consumers::{letters_page, progress};
+use super::{Table, changes, page_of, with_next_link};
+use crate::bus::signature::shown_secret;
+use crate::cursor::{self, List};
+use crate::operation::{Operation, Parameter};
+use crate::problem::Problem;
+use crate::reply::{self, With};
+use crate::request::Call;
+
+const LIST: List = List('h');
+const DELIVERIES: List = List('i');
+
+const STATE: Parameter = Parameter::optional(
+    "state",
+    || json!({"type": "string", "enum": ["pending", "failed", "delivered"], "default": "pending"}),
+    "Which deliveries. A hook remembers the last 100 that were `delivered`.",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    const ONE: &str = "/v1/hooks/{hook}";
+    const RETRY: &str = "/v1/hooks/{hook}/deliveries/{id}/retry";
+    let of_hook = |operation: Operation| {
+        operation
+            .segment::<wire::schema::Name>("hook", "The hook's name, percent-encoded.")
+            .errors(&[Code::Forbidden])
+    };
+    table
+        .section("Hooks")
+        .add(
+            Operation::read("/v1/hooks", "listHooks", "List the hooks that the caller may manage")
+                .list::<wire::HookList>(),
+            list,
+        )
+        .add(
+            of_hook(Operation::put(ONE, "putHook", "Have changes posted to a URL"))
+                .about("For admins and services, and for an owner with `room`. It resumes a paused hook, and keeps its secret.")
+                .json::<wire::PutHook>()
+                .moving_entity::<wire::HookWithSecret>()
+                .errors(&[Code::NotAMember, Code::Banned, Code::Conflict]),
+            put,
+        )
+        .add(
+            of_hook(Operation::read(ONE, "getHook", "Read a hook's settings and progress"))
+                .moving_entity::<wire::Hook>(),
+            get,
+        )
+        .add(
+            of_hook(Operation::delete(ONE, "deleteHook", "Delete a hook"))
+                .no_content()
+                .errors(&[Code::Conflict]),
+            delete,
+        )
+        .add(
+            of_hook(Operation::read("/v1/hooks/{hook}/deliveries", "listHookDeliveries", "List a hook's deliveries"))
+                .list::<wire::HookDeliveryList>()
+                .query(&[STATE]),
+            deliveries,
+        )
+        .add(
+            of_hook(Operation::post(RETRY, "retryHookDelivery", "Send a change again"))
+                .about("A delivery that is still pending stops waiting for its next attempt.")
+                .segment::<wire::schema::Position>("id", "The delivery's id, which is the position of its change.")
+                .no_content()
+                .errors(&[Code::Conflict]),
+            retry,
+        )
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let ((after, limit), kind) = (page_of(&params, LIST)?, QueueKind::Hook);
+    let intent = call.read_intent(&params)?;
+    let read = call.read(intent, ListQueues { kind, after, limit }).await?;
+    let list = wire::HookList {
+        hooks: read.answer.items.iter().map(shown).collect(),
+        next_cursor: read.answer.next.map(|last| cursor::encode(LIST, &last)),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::PutHook { url, room, events } = call.json()?;
+    let bad = |why: String| Problem::bad_request(format!("url: {why}"));
+    // The parser of URLs would drop some of these without a word.
+    if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {
+        return Err(bad(format!(
+            "a URL has at most {URL_BYTES_MAX} bytes, and no white space"
+        )));
+    }
+    call.app.outgoing.check(&url).map_err(bad)?;
+    let (intent, secret) = (call.write_intent()?, rand::random());
+    let command = PutHook {
+        hook: call.name("hook")?,
+        endpoint: Endpoint { url, secret },
+        wanted: changes::wanted(room, events)?,
+    };
+    let committed = call.write(intent, command).await?;
+    let answer = wire::HookWithSecret {
+        hook: shown(&committed.done),
+        secret: shown_secret(&hook_of(&committed.done).endpoint.secret),
+    };
+    let response = reply::json(StatusCode::OK, &answer)?;
+    Ok(response.with_etag(committed.done.rev.0).with_commit(&committed))
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let queue = Queue::hook(call.name("hook")?);
+    let read = call.read(intent, GetQueue { queue }).await?;
+    let response = reply::json(StatusCode::OK, &shown(&read.answer))?;
+    Ok(response.with_etag(read.answer.rev.0).with_position(read.position))
+}
+
+async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let queue = Queue::hook(call.name("hook")?);
+    let committed = call.write(intent, DeleteQueue { queue }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn deliveries(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = letters_page(&params, DELIVERIES)?;
+    let (state, shown_state) = match params.get("state") {
+        None | Some("pending") => (DeliveryState::Pending, HookDeliveryState::Pending),
+        Some("failed") => (DeliveryState::Dead, HookDeliveryState::Failed),
+        Some("delivered") => (DeliveryState::Delivered, HookDeliveryState::Delivered),
+        Some(_) => return Err(Problem::bad_request("state must be pending, failed or delivered")),
+    };
+    let intent = call.read_intent(&params)?;
+    let question = ListLetters {
+        queue: Queue::hook(call.name("hook")?),
+        state,
+        after,
+        limit,
+    };
+    let read = call.read(intent, question).await?;
+    let shown = |letter: Letter| wire::HookDelivery {
+        id: letter.item.position.to_string(),
+        state: shown_state,
+        event: letter.item.kind.name().to_owned(),
+        attempts: letter.attempts,
+        reason: letter.reason,
+    };
+    let list = wire::HookDeliveryList {
+        deliveries: read.answer.items.into_iter().map(shown).collect(),
+        next_cursor: read
+            .answer
+            .next
+            .map(|last| cursor::encode(DELIVERIES, &last.to_string())),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+async fn retry(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let queue = Queue::hook(call.name("hook")?);
+    let bad = |_| Problem::bad_request("the id in the path must be the position of a change");
+    let positions = Some(vec![call.text("id")?.parse().map_err(bad)?]);
+    let committed = call.write(intent, Requeue { queue, positions }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+fn hook_of(queue: &QueueInfo) -> &Hook {
+    queue.hook.as_ref().expect("a queue of this kind has a URL")
+}
+
+fn shown(queue: &QueueInfo) -> wire::Hook {
+    let hook = hook_of(queue);
+    wire::Hook {
+        hook: queue.name.clone(),
+        url: hook.endpoint.url.clone(),
+        room: queue.wanted.room.clone(),
+        events: queue.wanted.events.clone().map(changes::names),
+        paused: hook.paused.map(|why| why.text().to_owned()),
+        progress: progress(queue),
+    }
+}

@@ -1,0 +1,174 @@
+//! Incoming hooks: secret URLs that post to a room. The path of such a request must reach no log, metric or command.
+
+use axum::response::Response;
+use http::uri::Authority;
+use http::{Method, StatusCode, header};
+use quorate_client::wire;
+use quorate_state_machine::incoming::{AddIncoming, DeleteIncoming, FindIncoming, Incoming, ListIncoming, Poster};
+use quorate_state_machine::{Code, Conditions, Envelope, Idempotency, RoomId, SpaceId};
+use schemars::json_schema;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::Table;
+use crate::bus::{INCOMING_ROUTE, slack};
+use crate::header_names::{IDEMPOTENCY_KEY, X_USER};
+use crate::operation::Operation;
+use crate::params::number;
+use crate::problem::{Kind, Problem};
+use crate::rate_key::RateKey;
+use crate::replica::WriteOptions;
+use crate::reply::{self, With};
+use crate::request::Call;
+use crate::sending::Outgoing;
+use crate::{checks, front, headers, token};
+
+pub(super) fn routes(table: Table) -> Table {
+    const ALL: &str = "/v1/rooms/{room}/incoming";
+    table
+        .section("Incoming hooks")
+        .add(
+            Operation::post(ALL, "createIncoming", "Make a secret URL that posts to the room")
+                .about("For owners, admins and services. The URL is shown only once. The same name again replaces it.")
+                .without_key()
+                .json::<wire::NewIncoming>()
+                .answers::<wire::IncomingWithUrl>(201)
+                .errors(&[Code::Conflict, Code::Invalid]),
+            create,
+        )
+        .add(
+            Operation::read(ALL, "listIncoming", "List the incoming hooks of a room")
+                .answers::<wire::IncomingList>(200),
+            list,
+        )
+        .add(
+            Operation::delete(
+                "/v1/rooms/{room}/incoming/{name}",
+                "deleteIncoming",
+                "Delete an incoming hook",
+            )
+            .segment::<wire::schema::Name>("name", "The incoming hook's name, percent-encoded.")
+            .no_content()
+            .errors(&[Code::Conflict]),
+            delete,
+        )
+        .add(posting(), post)
+}
+
+/// It has no caller and no conditions, and takes its body under any media type.
+fn posting() -> Operation {
+    let mut operation = Operation::passing(INCOMING_ROUTE, "postIncoming", "Post a message, as to Slack");
+    operation.method = Method::POST;
+    operation.headers.retain(|name| *name != X_USER);
+    operation
+        .errors
+        .retain(|kind| *kind != Kind::Refused(Code::Unauthenticated));
+    operation.body = Some(|_| {
+        json_schema!({
+            "type": "object",
+            "properties": {"text": {"type": "string"}, "blocks": {"type": "array"}, "attachments": {"type": "array"}},
+            "examples": [{"text": "The build is green."}],
+        })
+    });
+    operation
+        .about("The token is enough. Unknown fields are ignored, and a form with the JSON in `payload` is read too.")
+        .segment::<String>("token", "The secret part of the hook's URL.")
+        .header(IDEMPOTENCY_KEY)
+        .errors(&[Code::Forbidden, Code::IdempotencyMismatch])
+        .errors(&[Kind::CommitUnknown, Kind::DiskFull])
+        .text("text/plain")
+}
+
+async fn create(call: Call) -> Result<Response, Problem> {
+    let wire::NewIncoming { name, sender } = call.json()?;
+    checks::name("name", &name)?;
+    sender
+        .as_ref()
+        .map_or(Ok(()), |sender| checks::name("sender", sender))?;
+    // An answer that is given again could not show the secret again.
+    let (intent, secret) = (call.write_intent()?.without_key(), token::for_incoming());
+    let command = AddIncoming {
+        room: call.name("room")?,
+        name,
+        sender,
+        token: token::hash(&secret),
+    };
+    let committed = call.write(intent, command).await?;
+    let url = format!("{}/in/{}-{secret}", origin(&call), committed.done.room.0);
+    let Incoming { name, sender, .. } = committed.done.clone();
+    let sender = sender.expect("the sender of a new hook exists");
+    Ok(reply::json(StatusCode::CREATED, &wire::IncomingWithUrl { name, sender, url })?.with_commit(&committed))
+}
+
+/// Where the caller has reached the store. Only the caller gets it back, so its own headers can be believed.
+fn origin(call: &Call) -> String {
+    let text = |name: &str| call.parts.headers.get(name)?.to_str().ok();
+    let of_a_node = call.app.replica.client_urls().into_iter().next().unwrap_or_default();
+    let host = text(header::HOST.as_str()).and_then(|host| host.parse::<Authority>().ok());
+    let Some(host) = call.parts.uri.authority().cloned().or(host) else {
+        return of_a_node.trim_end_matches('/').to_owned();
+    };
+    let is_secure = text("x-forwarded-proto").unwrap_or(&of_a_node).starts_with("https");
+    format!("{}://{host}", if is_secure { "https" } else { "http" })
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let room = call.name("room")?;
+    let read = call.read(intent, ListIncoming { room }).await?;
+    let incoming = read.answer.into_iter().map(shown).collect();
+    Ok(reply::json(StatusCode::OK, &wire::IncomingList { incoming })?.with_position(read.position))
+}
+
+fn shown(Incoming { name, sender, .. }: Incoming) -> wire::Incoming {
+    wire::Incoming { name, sender }
+}
+
+async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let (room, name) = (call.name("room")?, call.name("name")?);
+    let committed = call.write(intent, DeleteIncoming { room, name }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn post(call: Call) -> Result<Response, Problem> {
+    headers::no_conditions(&call.parts.headers)?;
+    let (token, key) = (call.text("token")?, headers::idempotency_key(&call.parts.headers)?);
+    let options = WriteOptions {
+        deadline: call.deadline()?,
+        redirect: false,
+    };
+    let Poster { room, name, caller, .. } = poster(&call, &token).await?;
+    let mut message = wire::Post::new(slack::text_of(&call.body)?);
+    message.attributes = Some([("incoming".to_owned(), name.into())].into_iter().collect());
+    let envelope = Envelope {
+        space: SpaceId::MAIN,
+        caller,
+        request_id: call.request_id.clone(),
+        // The keys of a hook must not meet those of its sender.
+        idempotency: key.map(|key| Idempotency {
+            key: format!("incoming-{}", token::hex_of(&[&token, &key])),
+            fingerprint: xxh3_128(&call.body),
+        }),
+        conditions: Conditions::default(),
+        command: Outgoing::one(message)?.into_command(room)?.into(),
+    };
+    let committed = call.app.propose(envelope, options, INCOMING_ROUTE).await?;
+    Ok(reply::plain(StatusCode::OK, "ok").with_commit(&committed))
+}
+
+/// Looks the token up, and counts the request: for the hook's sender, or with all others who are nobody.
+async fn poster(call: &Call, token: &str) -> Result<Poster, Problem> {
+    let mut intent = call.read_intent(&call.params()?)?.of_the_node();
+    intent.options.min_position = None;
+    // No room has the id 0, so a malformed token is refused as any other wrong one.
+    let (room, secret) = token.split_once('-').unwrap_or_default();
+    let (room, token) = (RoomId(number(room).unwrap_or(0)), token::hash(secret));
+    let found = call.read(intent, FindIncoming { room, token }).await;
+    let bucket = match &found {
+        // Root has a bucket here too: a URL that leaks must not have root's freedom.
+        Ok(found) => Some(RateKey::User(found.answer.sender)),
+        Err(problem) => problem.refused_for().map(|_| RateKey::Nobody),
+    };
+    front::check_rate(&call.app, bucket.as_ref())?;
+    Ok(found?.answer)
+}
