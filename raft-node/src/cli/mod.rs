@@ -5,13 +5,19 @@
 mod backup;
 mod bench;
 mod cert;
+mod changes;
+mod consumer;
 mod edit;
+mod elect;
 mod exit;
 mod export;
 mod file;
+mod following;
 mod history;
+mod hook;
 mod import;
 mod inbox;
+mod input;
 mod issuers;
 mod lists;
 mod lock;
@@ -27,6 +33,7 @@ mod pins;
 mod progress;
 mod reactions;
 mod receipts;
+mod record;
 mod recover;
 mod redact;
 mod revisions;
@@ -35,12 +42,15 @@ mod root_token;
 mod search;
 mod send;
 mod serve;
+mod service;
 mod sessions;
+mod signals;
 mod status;
 mod tail;
 #[cfg(test)]
 mod testing;
 mod threads;
+mod txn;
 mod user;
 mod user_export;
 mod verify;
@@ -68,6 +78,7 @@ Examples:
   quorate history lobby --limit 20
   quorate tail lobby --last 5
   quorate lock run nightly -- ./backup --all
+  quorate changes --events message
   quorate import irc 2004-11-15.log --room ubuntu
   quorate export ubuntu > ubuntu.jsonl
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204
@@ -203,6 +214,24 @@ enum Command {
     /// Take, renew and give back locks; run a command under one
     #[command(subcommand)]
     Lock(lock::Lock),
+    /// Run a command only while this machine leads an election; show who leads
+    Elect(elect::Elect),
+    /// Follow every change of the store, in order
+    Changes(changes::Changes),
+    /// Share the changes among workers: groups, their deliveries and dead letters
+    #[command(subcommand)]
+    Consumer(consumer::Consumer),
+    /// Have changes posted to a URL; make URLs that post to a room
+    #[command(subcommand)]
+    Hook(hook::Hook),
+    /// Register and find instances of services; keep HAProxy and Prometheus up to date
+    #[command(subcommand)]
+    Service(service::Service),
+    /// Get, put, delete and list JSON values under keys
+    #[command(subcommand)]
+    Record(record::Record),
+    /// Apply several writes together or not at all
+    Txn(txn::Txn),
     /// Write a room's messages as JSON lines
     Export(export::Export),
     /// Read chats of other systems, or what export wrote, into a room
@@ -321,6 +350,26 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             let token = lock.take_token(&mut global.token);
             block_on(lock.run(global.client(USUAL_DEADLINE)?, token, keyed, output))
         }
+        Command::Elect(elect) => {
+            global.without_key("elect")?;
+            block_on(elect.run(global.client(USUAL_DEADLINE)?, output))
+        }
+        Command::Changes(changes) => block_on(changes.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Consumer(consumer) => {
+            if matches!(consumer, consumer::Consumer::Read { .. }) {
+                global.without_key("consumer read")?;
+            }
+            block_on(consumer.run(global.client(USUAL_DEADLINE)?, output))
+        }
+        Command::Hook(hook) => block_on(hook.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Service(service) => {
+            if matches!(service, service::Service::Register(_)) {
+                global.without_key("service register")?;
+            }
+            block_on(service.run(global.client(USUAL_DEADLINE)?, output))
+        }
+        Command::Record(record) => block_on(record.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Txn(txn) => block_on(txn.run(global.client(USUAL_DEADLINE)?, output)),
         Command::Import(import) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
@@ -355,6 +404,16 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
 const USUAL_DEADLINE: Duration = Duration::from_secs(30);
 
 impl Global {
+    /// A key stands for one write, and these commands make many.
+    fn without_key(&self, command: &str) -> Result<(), Failure> {
+        match self.idempotency_key {
+            Some(_) => Err(Failure::Usage(format!(
+                "{command} writes again and again: leave --idempotency-key out"
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// None: nothing was said of it.
     fn trust(&self) -> Result<Option<Trust>, Failure> {
         let Some(path) = &self.ca_file else { return Ok(None) };

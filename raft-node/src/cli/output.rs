@@ -50,6 +50,16 @@ impl Output {
         self.value(value, || table(header, rows()))
     }
 
+    /// A line on standard error about something that does not end the command.
+    pub(crate) fn warn(&self, code: &str, text: &str) {
+        let line = match self.format {
+            Format::Json => serde_json::json!({ "warning": code, "detail": text }).to_string(),
+            Format::Table => format!("quorate: {}", visible(text)),
+        };
+        // The work goes on even if nobody reads this.
+        let _ = writeln!(std::io::stderr(), "{line}");
+    }
+
     /// Bytes as they are, at once: a reader at the other end of a pipe waits for them.
     pub(crate) fn raw(&self, bytes: &[u8]) -> Result<(), Failure> {
         let mut stdout = std::io::stdout().lock();
@@ -105,14 +115,28 @@ pub(crate) fn visible(text: &str) -> String {
         match c {
             '\n' => visible.push('⏎'),
             '\t' => visible.push(' '),
-            // Also the marks that reorder what is shown.
-            c if c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}') => {
-                visible.extend(c.escape_unicode());
-            }
+            c if steers(c) => visible.extend(c.escape_unicode()),
             c => visible.push(c),
         }
     }
     visible
+}
+
+/// The same for JSON, with JSON's own escapes, so that a program reads the same value.
+pub(crate) fn visible_json(value: &serde_json::Value) -> String {
+    let mut visible = String::new();
+    for c in value.to_string().chars() {
+        match steers(c) {
+            true => visible.push_str(&format!("\\u{:04x}", u32::from(c))),
+            false => visible.push(c),
+        }
+    }
+    visible
+}
+
+/// Control characters, and the marks that reorder what is shown.
+fn steers(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 #[cfg(test)]
@@ -124,6 +148,7 @@ mod tests {
         assert_eq!(visible("a\u{1b}[31mb\r\nc\td"), "a\\u{1b}[31mb\\u{d}⏎c d");
         assert_eq!(visible("张三 é 🙂"), "张三 é 🙂");
         assert_eq!(visible("a\u{202e}b"), "a\\u{202e}b");
+        assert_eq!(visible_json(&"a\u{202e}\u{9b}\n".into()), r#""a\u202e\u009b\n""#);
         assert_eq!(visible_name("kim\u{200b}"), "kim\\u{200b}");
         assert_eq!(visible_name("👩\u{200d}🚀"), "👩\u{200d}🚀");
     }

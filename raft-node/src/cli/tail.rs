@@ -1,14 +1,13 @@
 //! `quorate tail [ROOM]`: follows a room, or all of the caller's, across failovers.
 
-use std::io::Write;
-
 use quorate_client::wire::{Edited, Redacted};
-use quorate_client::{Client, Error, EventBody, Level, PageFrom, StreamFrom};
+use quorate_client::{Client, EventBody, Level, PageFrom, StreamFrom};
 use serde::Serialize;
 
 use super::exit::Failure;
+use super::following::{Outage, until_ctrl_c};
 use super::history::{line, time};
-use super::output::{Format, Output, visible};
+use super::output::{Output, visible};
 
 const EXAMPLES: &str = "Examples:
   quorate tail lobby                         the last 10 messages, then what comes
@@ -39,26 +38,19 @@ impl Tail {
             return Ok(seq - 1);
         }
         loop {
-            match client.history(room, &PageFrom::Newest, 1, Level::Linearizable).await {
-                Ok(page) => return Ok(page.last_seq.saturating_sub(self.last)),
-                Err(error) => outage.bear(error)?,
+            let page = client.history(room, &PageFrom::Newest, 1, Level::Linearizable).await;
+            if let Some(page) = outage.outlast(page)? {
+                return Ok(page.last_seq.saturating_sub(self.last));
             }
         }
     }
 
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        tokio::select! {
-            ended = self.follow(client, output) => ended,
-            // Nothing is half done: what was printed was printed whole.
-            interrupted = tokio::signal::ctrl_c() => interrupted.map_err(Failure::local),
-        }
+        until_ctrl_c(self.follow(client, output)).await
     }
 
     async fn follow(&self, client: Client, output: &Output) -> Result<(), Failure> {
-        let mut outage = Outage {
-            json: output.format() == Format::Json,
-            lasts: false,
-        };
+        let mut outage = Outage::new(output);
         let mut stream = match &self.room {
             Some(room) => {
                 let after = self.after(&client, room, &mut outage).await?;
@@ -67,12 +59,8 @@ impl Tail {
             None => client.feed(None)?,
         };
         loop {
-            match stream.next().await {
-                Ok(event) => {
-                    outage.lasts = false;
-                    show(&event.body, self.room.is_none(), output)?;
-                }
-                Err(error) => outage.bear(error)?,
+            if let Some(event) = outage.outlast(stream.next().await)? {
+                show(&event.body, self.room.is_none(), output)?;
             }
         }
     }
@@ -130,26 +118,6 @@ fn edited_line(edited: &Edited) -> String {
 fn redacted_line(redacted: &Redacted) -> String {
     let at = redacted.redacted_at.as_deref().map(time).unwrap_or_default();
     format!("{:>6}  {at}  ** redacted", redacted.seq)
-}
-
-/// A time without any node.
-struct Outage {
-    json: bool,
-    lasts: bool,
-}
-
-impl Outage {
-    /// A tail waits for the cluster, and says so once; other errors end it.
-    fn bear(&mut self, error: Error) -> Result<(), Failure> {
-        if !matches!(error, Error::Unavailable { .. }) {
-            return Err(error.into());
-        }
-        if !self.lasts && !self.json {
-            let _ = writeln!(std::io::stderr(), "quorate: {error}; still trying");
-        }
-        self.lasts = true;
-        Ok(())
-    }
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod bus_commands;
 mod cluster;
 mod disks;
 mod failover;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use quorate_client::wire::{AcquireLock, LockHolder};
+use quorate_client::wire::{AcquireLock, LockHolder, LockMode};
 use quorate_client::{Client, Error};
 use serde_json::Value;
 
+use super::show::more;
 use super::{default_owner, ms, parse_json, parse_ttl, parse_wait};
 use crate::cli::exit::Failure;
 use crate::cli::output::{Output, visible_name};
@@ -14,6 +15,7 @@ const EXAMPLES: &str = "\
 Examples:
   quorate lock acquire deploy                    now or never; prints the token
   quorate lock acquire deploy --ttl 1m --wait 30
+  quorate lock acquire schema --shared           each who shares it has a token of its own
   quorate lock acquire deploy --owner ci-7 --data '{\"build\": 512}' --output json
 
 The lock is lost when the ttl is over, unless it is renewed. To run a command under a lock, use `quorate lock run`.";
@@ -41,6 +43,9 @@ pub(crate) struct Terms {
     /// What others see beside the owner: any JSON
     #[arg(long, value_name = "JSON", value_parser = parse_json)]
     data: Option<Value>,
+    /// Hold it together with others who share it, such as readers; never together with an exclusive holder
+    #[arg(long)]
+    shared: bool,
 }
 
 impl Terms {
@@ -49,7 +54,7 @@ impl Terms {
             owner: self.owner.clone().unwrap_or_else(default_owner),
             ttl_ms: ms(self.ttl),
             wait_ms: (!wait.is_zero()).then(|| ms(wait)),
-            mode: None,
+            mode: self.shared.then_some(LockMode::Shared),
             data: self.data.clone(),
         }
     }
@@ -65,6 +70,9 @@ impl Acquire {
     }
 }
 
+/// A shared lock may have a thousand holders, and an error is one line.
+const HOLDERS_NAMED: usize = 3;
+
 /// A refusal that says who holds the lock, as far as the store can say.
 pub(super) async fn held_by(client: &Client, lock: &str, error: Error) -> Failure {
     if error.code() == Some("lock_lost") {
@@ -75,9 +83,10 @@ pub(super) async fn held_by(client: &Client, lock: &str, error: Error) -> Failur
         return error.into();
     }
     let failure = Failure::from(error);
-    match client.lock(lock).await {
+    match client.lock_status(lock).await {
         Ok(seen) => {
-            let holders: Vec<String> = seen.holders.iter().map(in_words).collect();
+            let mut holders: Vec<String> = seen.holders.iter().take(HOLDERS_NAMED).map(in_words).collect();
+            holders.extend(more(seen.holder_count, holders.len()));
             let who = if holders.is_empty() {
                 "by nobody any more".to_owned()
             } else {

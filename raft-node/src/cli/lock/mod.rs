@@ -1,9 +1,10 @@
 //! `quorate lock …`: take, renew, give back and look at locks, and run a command under one.
 
 mod acquire;
+mod force;
 mod release;
 mod renew;
-mod run;
+pub(super) mod run;
 mod show;
 
 use std::time::Duration;
@@ -24,6 +25,9 @@ Examples:
   quorate lock release deploy --token $token
   quorate lock show deploy
   quorate lock list
+  quorate lock watch deploy
+  quorate lock acquire schema --shared
+  quorate lock break deploy --reason 'ci-7 is gone'
   quorate lock run nightly --ttl 10s -- ./backup --all
 
 A lock is lost when its ttl is over, whatever its holder is doing then. The token grows with every grant: a store
@@ -38,8 +42,12 @@ pub(crate) enum Lock {
     Renew(renew::Renew),
     /// Give a lock back
     Release(release::Release),
+    /// Take a lock away from all its holders; for admins and services
+    Break(force::Break),
     /// Show who holds a lock, and who waits for it
     Show(show::Show),
+    /// Show a lock now and after each change, until ctrl-c
+    Watch(show::Watch),
     /// List locks by name
     List(show::List),
     /// Run a command while holding a lock
@@ -81,6 +89,8 @@ impl Lock {
             Lock::Renew(renew) => renew.run(&client, token_of(token)?, output).await,
             Lock::Release(release) => release.run(&client, token_of(token)?, output).await,
             Lock::Show(show) => show.run(&client, output).await,
+            Lock::Break(force) => force.run(&client, output).await,
+            Lock::Watch(watch) => watch.run(&client, output).await,
             Lock::List(list) => list.run(&client, output).await,
             Lock::Run(_) if keyed => Err(Failure::Usage(
                 "run makes its own keys: leave --idempotency-key out".into(),
@@ -97,7 +107,7 @@ fn token_of(token: Option<u64>) -> Result<u64, Failure> {
 }
 
 /// A ttl as the contract takes it.
-fn parse_ttl(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_ttl(text: &str) -> Result<Duration, String> {
     let range = Duration::from_millis(LOCK_TTL_MS_MIN)..=Duration::from_millis(LOCK_TTL_MS_MAX);
     parse_time(text)
         .ok()
@@ -116,7 +126,7 @@ fn parse_wait(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "expected 0, or a time up to 60m, such as 10, 2.5 or 500ms".to_owned())
 }
 
-fn parse_json(text: &str) -> Result<Value, String> {
+pub(super) fn parse_json(text: &str) -> Result<Value, String> {
     match serde_json::from_str(text) {
         Ok(Value::Null) => Err("null is no value".to_owned()),
         Ok(value) => Ok(value),
@@ -124,12 +134,12 @@ fn parse_json(text: &str) -> Result<Value, String> {
     }
 }
 
-fn ms(time: Duration) -> u64 {
+pub(super) fn ms(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// user@host:pid, which tells people where to look for a holder.
-fn default_owner() -> String {
+pub(super) fn default_owner() -> String {
     let user = std::env::var("USER").unwrap_or_else(|_| nix::unistd::getuid().to_string());
     let host = nix::sys::utsname::uname()
         .ok()

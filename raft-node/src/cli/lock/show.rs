@@ -1,11 +1,12 @@
-//! `quorate lock show` and `quorate lock list`.
+//! `quorate lock show`, `watch` and `list`.
 
 use quorate_client::Client;
-use quorate_client::wire::{self, LockList};
+use quorate_client::wire::{LockMode, LockStatus, LockStatusList};
 
 use crate::cli::exit::Failure;
+use crate::cli::following::{Outage, until_ctrl_c};
 use crate::cli::lists;
-use crate::cli::output::Output;
+use crate::cli::output::{Output, visible_name};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Show {
@@ -14,33 +15,92 @@ pub(crate) struct Show {
 
 impl Show {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
-        let lock = client.lock(&self.lock).await?;
+        let lock = client.lock_status(&self.lock).await?;
         output.table(&lock, &[], || rows(&lock))
     }
 }
 
-fn rows(lock: &wire::Lock) -> Vec<Vec<String>> {
+fn rows(lock: &LockStatus) -> Vec<Vec<String>> {
     let mut rows = vec![vec!["lock".to_owned(), lock.lock.clone()]];
+    let held_by = match lock.mode {
+        LockMode::Exclusive => "held by",
+        LockMode::Shared => "shared by",
+    };
     for holder in &lock.holders {
         let text = format!("{} for {} ms more", holder.owner, holder.expires_in_ms);
-        rows.push(vec!["held by".to_owned(), text]);
+        rows.push(vec![held_by.to_owned(), text]);
         rows.push(vec!["token".to_owned(), holder.token.to_string()]);
         rows.extend(holder.data.iter().map(|data| vec!["data".to_owned(), data.to_string()]));
     }
+    rows.extend(more(lock.holder_count, lock.holders.len()).map(|more| vec![held_by.to_owned(), more]));
     if lock.holders.is_empty() {
         rows.push(vec!["held by".to_owned(), "nobody".to_owned()]);
     }
     for waiter in &lock.queue {
-        let text = format!("{} for {} ms", waiter.owner, waiter.waiting_ms);
+        let shared = if waiter.mode == LockMode::Shared {
+            ", to share it"
+        } else {
+            ""
+        };
+        let text = format!("{} for {} ms{shared}", waiter.owner, waiter.waiting_ms);
         rows.push(vec!["waiting".to_owned(), text]);
     }
-    let hidden = lock.waiters.saturating_sub(lock.queue.len() as u64);
-    if hidden > 0 {
-        rows.push(vec!["waiting".to_owned(), format!("and {hidden} more")]);
+    rows.extend(more(lock.waiters, lock.queue.len()).map(|more| vec!["waiting".to_owned(), more]));
+    if let Some(broken) = &lock.broken {
+        let text = format!("by {} at {}: {}", broken.by, broken.at, broken.reason);
+        rows.push(vec!["last broken".to_owned(), text]);
     }
     rows.push(vec!["last token".to_owned(), lock.last_token.to_string()]);
     rows.push(vec!["rev".to_owned(), lock.rev.to_string()]);
     rows
+}
+
+/// For those of a list who are not shown.
+pub(super) fn more(all: u64, shown: usize) -> Option<String> {
+    let hidden = all.saturating_sub(shown as u64);
+    (hidden > 0).then(|| format!("and {hidden} more"))
+}
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = "Example:
+  quorate lock watch deploy
+
+Prints a line for each state; states that pass quickly may be left out. Goes on when nodes fail.")]
+pub(crate) struct Watch {
+    lock: String,
+}
+
+impl Watch {
+    pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
+        let (mut watch, mut outage) = (client.watch_lock(&self.lock)?, Outage::new(output));
+        until_ctrl_c(async {
+            let mut shown = None;
+            loop {
+                if let Some(lock) = outage.outlast(watch.next().await)?
+                    && shown.replace(lock.rev) != Some(lock.rev)
+                {
+                    output.value(&lock, || line(&lock))?;
+                }
+            }
+        })
+        .await
+    }
+}
+
+fn line(lock: &LockStatus) -> String {
+    let state = match (lock.holders.first(), lock.mode) {
+        (None, _) => "free".to_owned(),
+        (Some(holder), LockMode::Exclusive) => format!("held by {} with token {}", holder.owner, holder.token),
+        (Some(_), LockMode::Shared) => format!("shared by {}", holders(lock)),
+    };
+    visible_name(&format!("rev {}: {state}; waiting: {}", lock.rev, lock.waiters))
+}
+
+/// The first holder, and how many others there are.
+fn holders(lock: &LockStatus) -> String {
+    let first = lock.holders.first().map(|holder| holder.owner.clone());
+    let words: Vec<String> = first.into_iter().chain(more(lock.holder_count, 1)).collect();
+    words.join(" ")
 }
 
 #[derive(Debug, clap::Args)]
@@ -53,11 +113,11 @@ pub(crate) struct List {
 impl List {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
         let page = async |limit, cursor: Option<String>| {
-            let page = client.locks(limit, cursor.as_deref()).await?;
+            let page = client.lock_statuses(limit, cursor.as_deref()).await?;
             Ok((page.locks, page.next_cursor))
         };
         let locks = lists::all(self.limit, page).await?;
-        let list = LockList {
+        let list = LockStatusList {
             locks,
             next_cursor: None,
         };
@@ -66,11 +126,11 @@ impl List {
     }
 }
 
-fn row(lock: &wire::Lock) -> Vec<String> {
+fn row(lock: &LockStatus) -> Vec<String> {
     let holder = lock.holders.first();
     vec![
         lock.lock.clone(),
-        holder.map_or(String::new(), |holder| holder.owner.clone()),
+        holders(lock),
         holder.map_or(String::new(), |holder| holder.token.to_string()),
         holder.map_or(String::new(), |holder| holder.expires_in_ms.to_string()),
         lock.waiters.to_string(),

@@ -1,7 +1,8 @@
-//! Renews a lock over all nodes, for as long as it is held.
+//! Renews a lock or the lead of an election over all nodes, for as long as it is held.
 
 use std::time::Duration;
 
+use quorate_client::wire::PutCandidate;
 use quorate_client::{Client, Error, Options};
 use tokio::sync::mpsc;
 
@@ -22,28 +23,72 @@ pub(crate) enum News {
 /// News on their way. More than one is there only while the command is being ended; then the task waits.
 pub(crate) const NEWS: usize = 4;
 
+/// What is renewed.
+#[derive(Debug, Clone)]
+pub(crate) enum Claim {
+    Lock {
+        lock: String,
+        token: u64,
+    },
+    Lead {
+        election: String,
+        id: String,
+        terms: PutCandidate,
+        token: u64,
+    },
+}
+
+impl Claim {
+    /// Renews it once.
+    pub(crate) async fn renew(&self, client: &Client) -> News {
+        let asked = clock::now();
+        let certain = |expires_in_ms| News::Certain(asked + Duration::from_millis(expires_in_ms));
+        match self {
+            Claim::Lock { lock, token } => match client.renew_lock(lock, *token, None).await {
+                Ok(held) => certain(held.expires_in_ms),
+                Err(error) if matches!(error.code(), Some("lock_lost" | "not_found")) => News::Lost(error.to_string()),
+                Err(error) => News::Failed(error.to_string()),
+            },
+            Claim::Lead {
+                election,
+                id,
+                terms,
+                token,
+            } => match client.put_candidate(election, id, terms).await {
+                Ok(seen) => {
+                    // A candidate that was removed enters again by this request, and may lead with another token.
+                    let leads = seen.leader.is_some_and(|leader| leader.token == *token);
+                    match seen.candidates.iter().find(|candidate| leads && candidate.id == *id) {
+                        Some(own) => certain(own.expires_in_ms),
+                        None => News::Lost(format!("the lead of \"{election}\" is lost")),
+                    }
+                }
+                // It was removed, and its id is another user's now, or the election is full.
+                Err(Error::Refused(problem)) if problem.status != 401 => News::Lost(problem.detail),
+                Err(error) => News::Failed(error.to_string()),
+            },
+        }
+    }
+}
+
 pub(crate) struct Renewals {
     /// One for each node, so that each attempt is at one node and has its bounded time.
     nodes: Vec<Client>,
-    lock: String,
-    token: u64,
+    claim: Claim,
     bounds: Bounds,
 }
 
 impl Renewals {
-    pub(crate) fn new(client: &Client, lock: &str, token: u64, bounds: Bounds) -> Result<Self, Error> {
+    pub(crate) fn new(client: &Client, claim: Claim, bounds: Bounds) -> Result<Self, Error> {
         let options = Options {
             deadline: bounds.attempt,
             attempt: bounds.attempt,
             connect: bounds.attempt,
             ..client.options().clone()
         };
-        let nodes = client.endpoints().into_iter();
-        let nodes = nodes.map(|url| Client::new(&[url], options.clone()));
         Ok(Self {
-            nodes: nodes.collect::<Result<_, _>>()?,
-            lock: lock.to_owned(),
-            token,
+            nodes: client.for_each_node(&options)?,
+            claim,
             bounds,
         })
     }
@@ -55,26 +100,19 @@ impl Renewals {
         loop {
             let due = asked + self.bounds.renew_every;
             while clock::now() < due {
-                tokio::time::sleep(clock::nap(due)).await;
+                if tokio::time::timeout(clock::nap(due), news.closed()).await.is_ok() {
+                    return;
+                }
             }
             asked = loop {
                 let asked = clock::now();
-                let told = match self.nodes[node].renew_lock(&self.lock, self.token, None).await {
-                    Ok(held) => {
-                        let certain = asked + Duration::from_millis(held.expires_in_ms);
-                        if news.send(News::Certain(certain)).await.is_err() {
-                            return;
-                        }
-                        break asked;
-                    }
-                    Err(error) if matches!(error.code(), Some("lock_lost" | "not_found")) => {
-                        News::Lost(error.to_string())
-                    }
-                    Err(error) => News::Failed(error.to_string()),
-                };
-                let lost = matches!(told, News::Lost(_));
+                let told = self.claim.renew(&self.nodes[node]).await;
+                let (renewed, lost) = (matches!(told, News::Certain(_)), matches!(told, News::Lost(_)));
                 if news.send(told).await.is_err() || lost {
                     return;
+                }
+                if renewed {
+                    break asked;
                 }
                 node = nodes.next().expect("a cycle has no end");
                 tokio::time::sleep(PAUSE).await;

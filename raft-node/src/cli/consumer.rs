@@ -1,0 +1,259 @@
+//! `quorate consumer …`: groups whose members share the changes.
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use clap::Subcommand;
+use quorate_client::wire::{DeadLetter, DeadList, Delivery, Group, GroupList, Progress, PutGroup, Requeue};
+use quorate_client::{Client, ConsumerNotice};
+use serde_json::json;
+use tokio::sync::Notify;
+
+use super::changes::{Filter, filter_cells, line};
+use super::exit::Failure;
+use super::lists;
+use super::lock::{ms, parse_ttl};
+use super::output::{Output, visible, visible_name};
+use super::signals::{Signals, exit_by};
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate consumer put mailer --events message
+  quorate consumer read mailer                 print and acknowledge, until ctrl-c
+  quorate consumer show mailer                 how far behind it is
+  quorate consumer dead mailer                 what has failed too often
+  quorate consumer requeue mailer
+
+For admins and services. The store remembers how far a group has come. Each change goes to one of its members, at
+least once, and in order within its room.";
+
+const PUT_EXAMPLES: &str = "\
+Examples:
+  quorate consumer put mailer --events message --visibility 2m
+  quorate consumer put archive --from start    also what has happened already
+
+Settings that you leave out go back to their defaults. Without --from, an existing group stays where it is.";
+
+const READ_EXAMPLES: &str = "\
+Examples:
+  quorate consumer read mailer
+  quorate consumer read archive --output json >> archive.jsonl
+  quorate consumer read mailer --count 10
+
+A change is acknowledged once it is written to standard output, even if the program behind a pipe never reads it. So
+use --count instead of head. Goes on when nodes fail; a change may then be printed twice.";
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Consumer {
+    /// Make a group, or replace its settings
+    #[command(after_help = PUT_EXAMPLES)]
+    Put {
+        group: String,
+        /// now, start (the oldest change that is kept), or a position; moves an existing group and drops what is pending
+        #[arg(long, visible_alias = "position", value_name = "POSITION")]
+        from: Option<String>,
+        #[command(flatten)]
+        filter: Filter,
+        /// Deliver again what is not acknowledged within this time: 100ms to 60m [default: 30s]
+        #[arg(long, value_name = "TIME", value_parser = parse_ttl)]
+        visibility: Option<Duration>,
+        /// After so many failures a change becomes a dead letter: 1 to 1000 [default: 10]
+        #[arg(long, value_name = "N")]
+        attempts_max: Option<u32>,
+    },
+    /// Print the group's changes and acknowledge them, until ctrl-c
+    #[command(after_help = READ_EXAMPLES)]
+    Read {
+        group: String,
+        /// End after so many
+        #[arg(long, visible_alias = "limit", value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+        count: Option<u64>,
+    },
+    /// Show a group's settings, and how far it has come
+    Show { group: String },
+    /// List groups by name
+    List {
+        /// At most so many [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// Delete a group with its dead letters
+    Delete { group: String },
+    /// List the changes that have failed too often
+    Dead {
+        group: String,
+        /// At most so many [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// Have dead letters delivered again
+    Requeue {
+        group: String,
+        /// As `dead` shows them [default: the oldest, as many as the group has room for]
+        positions: Vec<String>,
+    },
+}
+
+impl Consumer {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Consumer::Put {
+                group,
+                from,
+                filter,
+                visibility,
+                attempts_max,
+            } => {
+                let settings = PutGroup {
+                    position: from,
+                    room: filter.room,
+                    events: filter.events,
+                    visibility_ms: visibility.map(ms),
+                    attempts_max,
+                };
+                let group = client.put_group(&group, &settings).await?;
+                output.table(&group, &[], || rows(&group))
+            }
+            Consumer::Read { group, count } => Box::pin(read(&client, &group, count, output)).await,
+            Consumer::Show { group } => {
+                let group = client.group(&group).await?;
+                output.table(&group, &[], || rows(&group))
+            }
+            Consumer::List { limit } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.groups(limit, cursor.as_deref()).await?;
+                    Ok((page.consumers, page.next_cursor))
+                };
+                let list = GroupList {
+                    consumers: lists::all(limit, page).await?,
+                    next_cursor: None,
+                };
+                let header = ["group", "room", "events", "behind", "pending", "dead"];
+                output.table(&list, &header, || list.consumers.iter().map(row).collect())
+            }
+            Consumer::Delete { group } => {
+                client.delete_group(&group).await?;
+                output.value(&json!({ "deleted": group }), || {
+                    format!("group {} deleted", visible_name(&group))
+                })
+            }
+            Consumer::Dead { group, limit } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.dead_letters(&group, limit, cursor.as_deref()).await?;
+                    Ok((page.dead, page.next_cursor))
+                };
+                let list = DeadList {
+                    dead: lists::all(limit, page).await?,
+                    next_cursor: None,
+                };
+                output.value(&list, || {
+                    list.dead.iter().map(dead_lines).collect::<Vec<_>>().join("\n")
+                })
+            }
+            Consumer::Requeue { group, positions } => {
+                let positions = (!positions.is_empty()).then_some(positions);
+                let done = client.requeue(&group, &Requeue { positions }).await?;
+                output.value(&done, || format!("{} requeued, {} left", done.requeued, done.left))
+            }
+        }
+    }
+}
+
+async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output) -> Result<(), Failure> {
+    let mut signals = Signals::listen().map_err(Failure::local)?;
+    let (stop, unprinted) = (Notify::new(), RefCell::new(None));
+    let print = |delivery: Delivery| {
+        let mut unprinted = unprinted.borrow_mut();
+        if unprinted.is_none() {
+            *unprinted = output.value(&delivery, || line(&delivery.change)).err();
+        }
+        std::future::ready(match *unprinted {
+            None => Ok(()),
+            Some(_) => {
+                stop.notify_one();
+                Err("failed to write to standard output")
+            }
+        })
+    };
+    let warn = |notice: ConsumerNotice| {
+        let code = match notice {
+            ConsumerNotice::Lost(_) => "lost",
+            ConsumerNotice::Overdue(_) => "overdue",
+            _ => "unavailable",
+        };
+        output.warn(code, &notice.to_string());
+    };
+    // One room at a time keeps the order of the store. What was not printed is not at fault, so it comes again at once.
+    let member = quorate_client::Consumer::new(client, group)
+        .rooms_at_once(1)
+        .retry_delay(Duration::ZERO, Duration::ZERO)
+        .count(count.unwrap_or(u64::MAX));
+    // The first signal lets the member acknowledge what it has printed; the second does not wait for that.
+    let interrupted = async {
+        signals.next().await;
+        stop.notify_one();
+        exit_by(signals.next().await)
+    };
+    tokio::select! {
+        ended = member.run(print, warn, stop.notified()) => ended?,
+        failure = interrupted => return Err(failure),
+    }
+    match unprinted.into_inner() {
+        Some(Failure::Unprinted(error)) => Err(Failure::local(
+            anyhow::Error::new(error).context("failed to write to standard output; the change was given back"),
+        )),
+        unprinted => unprinted.map_or(Ok(()), Err),
+    }
+}
+
+fn rows(group: &Group) -> Vec<Vec<String>> {
+    let [room, events] = filter_cells(group.room.as_deref(), group.events.as_deref());
+    let settings = vec![
+        ("group", group.group.clone()),
+        ("room", room),
+        ("events", events),
+        ("visibility", format!("{} ms", group.visibility_ms)),
+        ("attempts max", group.attempts_max.to_string()),
+    ];
+    with_progress(settings, &group.progress)
+}
+
+/// The table of one group or hook.
+pub(crate) fn with_progress(mut rows: Vec<(&str, String)>, progress: &Progress) -> Vec<Vec<String>> {
+    rows.extend([
+        ("position", progress.position.clone()),
+        ("behind", format!("{} revisions", progress.behind)),
+        ("pending", progress.pending.to_string()),
+        ("delivered", progress.delivered.to_string()),
+        ("redelivered", progress.redelivered.to_string()),
+        ("acknowledged", progress.acked.to_string()),
+        ("dead", progress.dead.to_string()),
+    ]);
+    rows.extend((progress.dropped > 0).then(|| ("dropped", progress.dropped.to_string())));
+    let lost = progress.lost.as_ref();
+    rows.extend(lost.map(|lost| ("last lost", format!("from {} to {}", lost.from, lost.to))));
+    rows.into_iter()
+        .map(|(name, value)| vec![name.to_owned(), value])
+        .collect()
+}
+
+fn row(group: &Group) -> Vec<String> {
+    let [room, events] = filter_cells(group.room.as_deref(), group.events.as_deref());
+    let Progress {
+        behind, pending, dead, ..
+    } = group.progress;
+    vec![
+        group.group.clone(),
+        room,
+        events,
+        behind.to_string(),
+        pending.to_string(),
+        dead.to_string(),
+    ]
+}
+
+fn dead_lines(dead: &DeadLetter) -> String {
+    let reason = visible(dead.reason.as_deref().unwrap_or("no reason was given"));
+    format!("{}\n  attempts: {}; {reason}", line(&dead.change), dead.attempts)
+}

@@ -1,0 +1,219 @@
+//! `quorate hook …`: URLs that get the changes, and URLs that post to a room.
+
+use clap::Subcommand;
+use quorate_client::Client;
+use quorate_client::wire::{
+    self, HookDelivery, HookDeliveryList, HookDeliveryState, HookList, NewIncoming, Progress, PutHook,
+};
+use serde_json::json;
+
+use super::changes::{Filter, filter_cells};
+use super::consumer::with_progress;
+use super::exit::Failure;
+use super::lists;
+use super::output::{Output, visible, visible_name};
+
+const EXAMPLES: &str = "\
+Examples:
+  secret=$(quorate hook put crm --url https://crm.example.com/chat --events message)
+  quorate hook show crm
+  quorate hook deliveries crm --state failed
+  quorate hook retry crm 1.1.907
+  url=$(quorate hook incoming create tea builds --as alice)
+
+The leader posts each change to a hook's URL, at least once and in order within its room. The receiver checks the
+header webhook-signature with the secret (Standard Webhooks). The URL must be public, or in the nodes'
+--outgoing-allow. Admins and services make any hook; an owner makes one for the own room with --room.";
+
+const INCOMING_EXAMPLES: &str = "\
+Examples:
+  url=$(quorate hook incoming create tea builds --as alice)
+  curl $url --json '{\"text\": \"The build is green.\"}'
+  quorate hook incoming list tea
+  quorate hook incoming delete tea builds
+
+Whoever knows the URL can post to the room, and it is shown only once. Tools that post to Slack work with it.";
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Hook {
+    /// Make an outgoing hook, or replace its settings and resume it; prints its secret
+    #[command(after_help = EXAMPLES)]
+    Put {
+        hook: String,
+        /// Gets each change as JSON in a POST
+        #[arg(long)]
+        url: String,
+        #[command(flatten)]
+        filter: Filter,
+    },
+    /// Show an outgoing hook, and how far it has come
+    Show { hook: String },
+    /// List outgoing hooks by name
+    List {
+        /// At most so many [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// Delete an outgoing hook
+    Delete { hook: String },
+    /// List what a hook has yet to send, has given up, or has sent last
+    Deliveries {
+        hook: String,
+        /// pending, failed or delivered
+        #[arg(long, default_value = "pending", value_parser = |word: &str| HookDeliveryState::try_from(word.to_owned()))]
+        state: HookDeliveryState,
+        /// At most so many [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// Send a failed or delivered change again
+    Retry {
+        hook: String,
+        /// As `deliveries` shows it
+        id: String,
+    },
+    /// Make, list and delete URLs that post to a room
+    #[command(subcommand)]
+    Incoming(Incoming),
+}
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = INCOMING_EXAMPLES)]
+pub(crate) enum Incoming {
+    /// Make a URL that posts to the room, and print it; the same name again replaces the URL
+    #[command(after_help = INCOMING_EXAMPLES)]
+    Create {
+        room: String,
+        /// Its messages have this name in the attribute `incoming`
+        name: String,
+        /// For admins: the member from whom the messages come [default: you]
+        #[arg(long, value_name = "USER")]
+        sender: Option<String>,
+    },
+    /// List a room's incoming hooks, without their URLs
+    List { room: String },
+    /// Delete an incoming hook; its URL stops working
+    Delete { room: String, name: String },
+}
+
+impl Hook {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Hook::Put { hook, url, filter } => {
+                let Filter { room, events } = filter;
+                let made = client.put_hook(&hook, &PutHook { url, room, events }).await?;
+                output.value(&made, || visible(&made.secret))
+            }
+            Hook::Show { hook } => {
+                let hook = client.hook(&hook).await?;
+                output.table(&hook, &[], || rows(&hook))
+            }
+            Hook::List { limit } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.hooks(limit, cursor.as_deref()).await?;
+                    Ok((page.hooks, page.next_cursor))
+                };
+                let list = HookList {
+                    hooks: lists::all(limit, page).await?,
+                    next_cursor: None,
+                };
+                let header = ["hook", "room", "events", "state", "pending", "failed", "url"];
+                output.table(&list, &header, || list.hooks.iter().map(row).collect())
+            }
+            Hook::Delete { hook } => {
+                client.delete_hook(&hook).await?;
+                output.value(&json!({ "deleted": hook }), || {
+                    format!("hook {} deleted", visible_name(&hook))
+                })
+            }
+            Hook::Deliveries { hook, state, limit } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.hook_deliveries(&hook, state, limit, cursor.as_deref()).await?;
+                    Ok((page.deliveries, page.next_cursor))
+                };
+                let list = HookDeliveryList {
+                    deliveries: lists::all(limit, page).await?,
+                    next_cursor: None,
+                };
+                let header = ["id", "state", "event", "attempts", "reason"];
+                output.table(&list, &header, || list.deliveries.iter().map(delivery_row).collect())
+            }
+            Hook::Retry { hook, id } => {
+                client.retry_hook_delivery(&hook, &id).await?;
+                output.value(&json!({ "hook": hook, "retried": id }), || {
+                    format!("{} will be sent again", visible(&id))
+                })
+            }
+            Hook::Incoming(incoming) => incoming.run(&client, output).await,
+        }
+    }
+}
+
+impl Incoming {
+    async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Incoming::Create { room, name, sender } => {
+                let made = client.create_incoming(&room, &NewIncoming { name, sender }).await?;
+                output.value(&made, || visible(&made.url))
+            }
+            Incoming::List { room } => {
+                let list = client.incoming(&room).await?;
+                let row = |hook: &wire::Incoming| {
+                    vec![
+                        hook.name.clone(),
+                        hook.sender.as_deref().unwrap_or("(deleted)").to_owned(),
+                    ]
+                };
+                output.table(&list, &["name", "sender"], || list.incoming.iter().map(row).collect())
+            }
+            Incoming::Delete { room, name } => {
+                client.delete_incoming(&room, &name).await?;
+                output.value(&json!({ "room": room, "deleted": name }), || {
+                    format!("incoming hook {} deleted", visible_name(&name))
+                })
+            }
+        }
+    }
+}
+
+fn rows(hook: &wire::Hook) -> Vec<Vec<String>> {
+    let [room, events] = filter_cells(hook.room.as_deref(), hook.events.as_deref());
+    let mut settings = vec![
+        ("hook", hook.hook.clone()),
+        ("url", hook.url.clone()),
+        ("room", room),
+        ("events", events),
+    ];
+    settings.extend(
+        hook.paused
+            .iter()
+            .map(|why| ("paused", format!("{why}; `hook put` resumes it"))),
+    );
+    with_progress(settings, &hook.progress)
+}
+
+fn row(hook: &wire::Hook) -> Vec<String> {
+    let [room, events] = filter_cells(hook.room.as_deref(), hook.events.as_deref());
+    let state = if hook.paused.is_some() { "paused" } else { "active" };
+    let Progress { pending, dead, .. } = hook.progress;
+    vec![
+        hook.hook.clone(),
+        room,
+        events,
+        state.to_owned(),
+        pending.to_string(),
+        dead.to_string(),
+        hook.url.clone(),
+    ]
+}
+
+fn delivery_row(delivery: &HookDelivery) -> Vec<String> {
+    vec![
+        delivery.id.clone(),
+        delivery.state.as_str().to_owned(),
+        delivery.event.clone(),
+        delivery.attempts.to_string(),
+        delivery.reason.clone().unwrap_or_default(),
+    ]
+}

@@ -1,0 +1,68 @@
+//! JSON from a file or standard input, as editors and shells of all systems write it.
+
+use std::io::Read;
+use std::path::Path;
+
+use encoding_rs::{Encoding, UTF_8};
+use serde::de::DeserializeOwned;
+
+use super::exit::Failure;
+
+/// More than any request may have, even with indentation and in UTF-16. More is refused.
+const BYTES_MAX: u64 = 32 << 20;
+
+/// `-` is standard input.
+pub(crate) fn json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
+    let (name, source): (String, std::io::Result<Box<dyn Read>>) = match path.to_str() {
+        Some("-") => ("standard input".to_owned(), Ok(Box::new(std::io::stdin()))),
+        _ => (
+            path.display().to_string(),
+            std::fs::File::open(path).map(|file| Box::new(file) as Box<dyn Read>),
+        ),
+    };
+    let mut bytes = Vec::new();
+    source
+        .and_then(|source| source.take(BYTES_MAX + 1).read_to_end(&mut bytes))
+        .map_err(|error| error.to_string())
+        .and_then(|_| parse(&bytes))
+        .map_err(|why| Failure::Usage(format!("{name}: {why}")))
+}
+
+/// JSON takes CRLF as white space. A byte order mark says the encoding: Windows PowerShell writes UTF-16.
+fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
+    if bytes.len() as u64 > BYTES_MAX {
+        return Err(format!("it has more than {} MiB", BYTES_MAX >> 20));
+    }
+    let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
+    let text = encoding
+        .decode_without_bom_handling_and_without_replacement(&bytes[mark..])
+        .ok_or_else(|| format!("it is not valid {}", encoding.name()))?;
+    if text.trim().is_empty() {
+        return Err("it is empty; expected JSON".to_owned());
+    }
+    serde_json::from_str(&text).map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn marks_and_line_ends_of_other_systems_are_read_and_broken_text_is_refused() {
+        let text = "\u{feff}{\r\n  \"tea\": \"龙井\"\r\n}\r\n";
+        let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [text.as_bytes(), &text.as_bytes()[3..], &utf16] {
+            assert_eq!(parse::<Value>(bytes), Ok(json!({"tea": "龙井"})));
+        }
+        for (bytes, why) in [
+            (&b"\"\xe9\""[..], "UTF-8"),
+            (b"\xef\xbb\xbf\r\n", "empty"),
+            (b"{}\n{}", "line 2"),
+        ] {
+            let error = parse::<Value>(bytes).expect_err(why);
+            assert!(error.contains(why), "{error}");
+        }
+    }
+}

@@ -1,0 +1,228 @@
+//! A command that runs while a lock is held or an election is led, and is ended before that time is over.
+
+use std::ffi::OsString;
+use std::io::IsTerminal;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::Path;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, killpg};
+use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid};
+use nix::unistd::Pid;
+use tokio::sync::mpsc;
+
+use super::bounds::Bounds;
+use super::clock;
+use super::group::{self, Left};
+use super::renewals::News;
+use super::watchdog::Watchdog;
+use crate::cli::exit::Failure;
+use crate::cli::signals::Signals;
+
+/// A killed process is gone at once, unless it is in the kernel; one that is dead, and that nobody waits for, still
+/// counts as one of its group.
+const GONE_WITHIN: Duration = Duration::from_secs(1);
+
+/// What became of the command.
+pub(crate) struct Outcome {
+    /// Its exit code; what ended it before its time is a failure.
+    pub(crate) code: Result<u8, Failure>,
+    /// Not all of it has ended, and why.
+    pub(crate) left: Option<&'static str>,
+}
+
+/// What is held, and what runs meanwhile.
+pub(crate) struct Tenure<'a> {
+    /// For people: `the lock`.
+    pub(crate) kind: &'static str,
+    pub(crate) name: &'a str,
+    pub(crate) token: u64,
+    pub(crate) command: &'a [OsString],
+}
+
+impl Tenure<'_> {
+    fn what(&self) -> String {
+        format!("{} \"{}\"", self.kind, self.name)
+    }
+
+    /// Runs the command for as long as the tenure lasts. `children` must listen from before the command starts.
+    pub(crate) async fn hold(
+        &self,
+        bounds: Bounds,
+        mut certain: Duration,
+        mut told: mpsc::Receiver<News>,
+        signals: &mut Signals,
+        mut children: tokio::signal::unix::Signal,
+    ) -> Outcome {
+        let mut running = match Running::start(self, bounds.kill_at(certain)) {
+            Ok(running) => running,
+            Err(error) => {
+                return Outcome {
+                    code: Err(Failure::local(error)),
+                    left: None,
+                };
+            }
+        };
+        let mut failed = String::from("no node has answered");
+        // Why the command is made to end, and when it is killed.
+        let mut ending: Option<(String, Duration)> = None;
+        let watched = loop {
+            match has_ended(running.group) {
+                Ok(false) => {}
+                Ok(true) => break Ok(()),
+                Err(error) => break Err(error),
+            }
+            let now = clock::now();
+            if ending.is_none() && now >= bounds.term_at(certain) {
+                let why = format!("{} could not be renewed in time: {failed}", self.what());
+                running.signal(Signal::SIGTERM);
+                ending = Some((why, bounds.kill_at(certain)));
+            }
+            let next = match &ending {
+                // What is left then is killed.
+                Some((_, kill_at)) if now >= *kill_at => break Ok(()),
+                Some((_, kill_at)) => *kill_at,
+                None => bounds.term_at(certain),
+            };
+            tokio::select! {
+                _ = children.recv() => {}
+                Some(news) = told.recv(), if ending.is_none() => match news {
+                    News::Certain(until) => {
+                        certain = until;
+                        if let Err(error) = running.watchdog.tell(running.group, bounds.kill_at(certain)) {
+                            running.signal(Signal::SIGTERM);
+                            let kill_at = bounds.kill_when_lost(clock::now(), certain);
+                            ending = Some((format!("the watchdog is gone: {error}"), kill_at));
+                        }
+                    }
+                    News::Failed(why) => failed = why,
+                    News::Lost(why) => {
+                        running.signal(Signal::SIGTERM);
+                        ending = Some((why, bounds.kill_when_lost(clock::now(), certain)));
+                    }
+                },
+                signal = signals.next() => running.signal(signal),
+                () = tokio::time::sleep(clock::nap(next)) => {}
+            }
+        };
+        // Whatever has happened: nothing of the command goes on without the lock.
+        let (status, left) = running.end().await;
+        let status = watched.and(status);
+        if let Ok(Some(status)) = &status
+            && ending.is_none()
+            && status.signal() == Some(Signal::SIGKILL as i32)
+            && clock::now() >= bounds.kill_at(certain)
+        {
+            // This process was stopped, or the machine slept.
+            let why = format!("the time of {} was over", self.what());
+            ending = Some((why, certain));
+        }
+        let left = left.in_words();
+        let code = match (ending, status) {
+            (Some((why, _)), _) => {
+                let end = if left.is_some() {
+                    "the command was to end"
+                } else {
+                    "the command was ended"
+                };
+                Err(Failure::No(412, "lock_lost", format!("{why}; {end}")))
+            }
+            (None, Ok(Some(status))) => Ok(code_of(status)),
+            (None, Ok(None)) => Err(Failure::Exit(1)),
+            (None, Err(error)) => Err(Failure::local(error)),
+        };
+        Outcome { code, left }
+    }
+}
+
+/// The command, in its own process group.
+struct Running {
+    child: Child,
+    group: Pid,
+    watchdog: Watchdog,
+}
+
+impl Running {
+    fn start(tenure: &Tenure<'_>, kill_at: Duration) -> std::io::Result<Self> {
+        // This very binary, also if another has been put in its place on the disk.
+        let program = Path::new("/proc/self/exe");
+        let own = if program.exists() {
+            program.to_owned()
+        } else {
+            std::env::current_exe()?
+        };
+        let mut watchdog = Watchdog::start(&own)?;
+        let mut line = Command::new(&own);
+        line.args(["lock", "run-child", "--parent"])
+            .arg(std::process::id().to_string())
+            .arg("--")
+            .args(tenure.command)
+            .env("QUORATE_LOCK", tenure.name)
+            .env("QUORATE_LOCK_TOKEN", tenure.token.to_string())
+            .process_group(0);
+        // Whoever reads from a terminal without being in its foreground is stopped, for good.
+        if std::io::stdin().is_terminal() {
+            line.stdin(Stdio::null());
+        }
+        let mut child = line.spawn()?;
+        let group = Pid::from_raw(i32::try_from(child.id()).expect("a process id is an i32"));
+        if let Err(error) = watchdog.tell(group, kill_at) {
+            let _ = killpg(group, Signal::SIGKILL);
+            let _ = child.wait();
+            return Err(error);
+        }
+        Ok(Self { child, group, watchdog })
+    }
+
+    fn signal(&self, signal: Signal) {
+        group::signal(self.group, signal);
+    }
+
+    /// The command has ended, or its time is over: whatever of its group is there ends too, before the lock is given
+    /// back. None: it has not ended in time.
+    async fn end(mut self) -> (std::io::Result<Option<ExitStatus>>, Left) {
+        // What this process may not kill is found below.
+        let _ = killpg(self.group, Signal::SIGKILL);
+        let until = clock::now() + GONE_WITHIN;
+        let mut status = Ok(None);
+        let left = loop {
+            // Who has not been waited for is still of the group.
+            if matches!(status, Ok(None)) {
+                status = self.child.try_wait();
+            }
+            let left = Left::of(self.group);
+            if left == Left::Nobody {
+                break left;
+            }
+            if clock::now() >= until {
+                break if group::is_dead(self.group) { Left::Nobody } else { left };
+            }
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        };
+        if left == Left::Nobody {
+            self.watchdog.done().await;
+        }
+        // Else the watchdog, whose pipe is closed without a word, tries once more.
+        (status, left)
+    }
+}
+
+/// Whether the process has ended. It is left to be waited for, so that its number is not given to another.
+fn has_ended(process: Pid) -> std::io::Result<bool> {
+    let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT | WaitPidFlag::WNOHANG;
+    match waitid(Id::Pid(process), flags) {
+        Ok(WaitStatus::StillAlive) | Err(Errno::EINTR) => Ok(false),
+        Ok(_) => Ok(true),
+        Err(error) => Err(error.into()),
+    }
+}
+
+fn code_of(status: ExitStatus) -> u8 {
+    let code = status
+        .code()
+        .or_else(|| status.signal().map(|signal| 128 + signal))
+        .unwrap_or(1);
+    u8::try_from(code).unwrap_or(1)
+}

@@ -1,0 +1,227 @@
+//! `quorate record …`: JSON values under keys.
+
+use std::path::Path;
+use std::time::Duration;
+
+use clap::Subcommand;
+use quorate_client::Client;
+use quorate_client::wire::{self, PutRecord, RecordList, WriteIf};
+use serde_json::{Value, json};
+
+use super::exit::Failure;
+use super::lock::ms;
+use super::output::{Output, visible_json, visible_name};
+use super::{input, lists, parse_time};
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate record put stock longjing 12
+  quorate record put orders 17 '{\"tea\": \"longjing\"}' --if-absent
+  quorate record put settings motto '\"Drink tea\"' --ttl 7d    text needs JSON's quotes
+  quorate record put settings shop - < shop.json
+  quorate record get stock longjing                          prints 12; --output json also has its rev
+  quorate record put stock longjing 11 --if-rev 41           1 if somebody has changed it since
+  quorate record list stock --prefix long
+
+For admins and services. A value is JSON of up to 64 KiB. To change several records at once, use `quorate txn`.";
+
+/// A table shows so many characters of a value.
+const VALUE_SHOWN: usize = 80;
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Record {
+    /// Print a record's value
+    Get { collection: String, key: String },
+    /// Write a record
+    #[command(after_help = EXAMPLES)]
+    Put {
+        collection: String,
+        key: String,
+        /// JSON; - reads it from standard input
+        #[arg(allow_negative_numbers = true)]
+        value: String,
+        /// Delete it after this time, such as 90s, 12h or 7d
+        #[arg(long, value_name = "TIME", value_parser = parse_life)]
+        ttl: Option<Duration>,
+        /// Only if it has this revision
+        #[arg(long, value_name = "REV", conflicts_with = "if_absent")]
+        if_rev: Option<u64>,
+        /// Only if there is no such record
+        #[arg(long)]
+        if_absent: bool,
+        #[command(flatten)]
+        fence: Fence,
+    },
+    /// Delete a record
+    Delete {
+        collection: String,
+        key: String,
+        /// Only if it has this revision
+        #[arg(long, value_name = "REV")]
+        if_rev: Option<u64>,
+        #[command(flatten)]
+        fence: Fence,
+    },
+    /// List a collection's records by key
+    List {
+        collection: String,
+        /// Only keys that begin with this
+        #[arg(long)]
+        prefix: Option<String>,
+        /// At most so many [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+}
+
+/// A lock that guards a write.
+#[derive(Debug, clap::Args)]
+pub(crate) struct Fence {
+    /// Only while the lock is held, or the election led, with this token: "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
+    #[arg(long, value_name = "NAME:TOKEN", value_parser = parse_fence)]
+    if_lock: Option<(String, u64)>,
+}
+
+impl Fence {
+    pub(crate) fn around(&self, client: Client) -> Client {
+        match &self.if_lock {
+            Some((lock, token)) => client.under_lock(lock, *token),
+            None => client,
+        }
+    }
+}
+
+impl Record {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Record::Get { collection, key } => {
+                let record = client.record(&collection, &key).await?;
+                output.value(&record, || visible_json(&record.value))
+            }
+            Record::Put {
+                collection,
+                key,
+                value,
+                ttl,
+                if_rev,
+                if_absent,
+                fence,
+            } => {
+                let new = PutRecord {
+                    value: read_value(&value)?,
+                    ttl_ms: ttl.map(ms),
+                };
+                let when = match if_rev {
+                    Some(rev) => WriteIf::Rev(rev),
+                    None if if_absent => WriteIf::Absent,
+                    None => WriteIf::Always,
+                };
+                let record = fence.around(client).put_record(&collection, &key, &new, when).await?;
+                output.value(&record, || {
+                    format!("record {} has rev {}", visible_name(&key), record.rev)
+                })
+            }
+            Record::Delete {
+                collection,
+                key,
+                if_rev,
+                fence,
+            } => {
+                fence.around(client).delete_record(&collection, &key, if_rev).await?;
+                output.value(&json!({ "collection": collection, "deleted": key }), || {
+                    format!("record {} deleted", visible_name(&key))
+                })
+            }
+            Record::List {
+                collection,
+                prefix,
+                limit,
+            } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client
+                        .records(&collection, prefix.as_deref(), limit, cursor.as_deref())
+                        .await?;
+                    Ok((page.records, page.next_cursor))
+                };
+                let list = RecordList {
+                    records: lists::all(limit, page).await?,
+                    next_cursor: None,
+                };
+                let header = ["key", "rev", "expires in ms", "value"];
+                output.table(&list, &header, || list.records.iter().map(row).collect())
+            }
+        }
+    }
+}
+
+fn read_value(given: &str) -> Result<Value, Failure> {
+    if given == "-" {
+        return input::json(Path::new(given));
+    }
+    serde_json::from_str(given).map_err(|error| {
+        Failure::Usage(format!(
+            "the value is not JSON: {error}; text needs quotes, as in '\"tea\"'"
+        ))
+    })
+}
+
+fn row(record: &wire::Record) -> Vec<String> {
+    let expires = record.expires_in_ms.map(|ms| ms.to_string()).unwrap_or_default();
+    vec![
+        record.key.clone(),
+        record.rev.to_string(),
+        expires,
+        abridged(&record.value),
+    ]
+}
+
+/// For a cell of a table.
+pub(crate) fn abridged(value: &Value) -> String {
+    let text = value.to_string();
+    match text.char_indices().nth(VALUE_SHOWN) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    }
+}
+
+/// As other times, and whole hours or days. The node checks the bounds.
+fn parse_life(text: &str) -> Result<Duration, String> {
+    let whole = |unit: char, seconds: u64| {
+        let count: u32 = text.strip_suffix(unit)?.parse().ok()?;
+        Some(Duration::from_secs(u64::from(count) * seconds))
+    };
+    let life = whole('h', 3600).or(whole('d', 86_400)).or(parse_time(text).ok());
+    life.ok_or_else(|| "expected a time such as 500ms, 90s, 15m, 12h or 7d".to_owned())
+}
+
+fn parse_fence(text: &str) -> Result<(String, u64), String> {
+    let (lock, token) = text.rsplit_once(':').unwrap_or_default();
+    match token.parse() {
+        Ok(token) if !lock.is_empty() => Ok((lock.to_owned(), token)),
+        _ => Err("expected a name and a token, such as deploy:17592186044424".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lives_have_units_and_a_locks_name_may_have_colons() {
+        for (text, ms) in [("500ms", 500), ("90", 90_000), ("12h", 43_200_000), ("7d", 604_800_000)] {
+            assert_eq!(parse_life(text), Ok(Duration::from_millis(ms)));
+        }
+        assert!(
+            ["", "d", "-1h", "1.5d", "1w"]
+                .iter()
+                .all(|text| parse_life(text).is_err())
+        );
+        assert_eq!(parse_fence("a:b:7"), Ok(("a:b".to_owned(), 7)));
+        assert!(
+            [":", "a", "a:", ":7", "a:-7"]
+                .iter()
+                .all(|text| parse_fence(text).is_err())
+        );
+    }
+}

@@ -1,0 +1,105 @@
+//! `quorate service …`: the registry of instances, and files for programs that cannot ask it.
+
+mod files;
+mod formats;
+mod register;
+mod shell;
+mod watch;
+
+use clap::Subcommand;
+use quorate_client::Client;
+use quorate_client::wire::{self, Instance, ServiceList, ServiceQuery, ServiceSummary};
+use serde_json::json;
+
+use super::exit::Failure;
+use super::lists;
+use super::output::{Output, visible_name};
+use super::record::abridged;
+
+const EXAMPLES: &str = "\
+Examples:
+  quorate service register orders 10.0.0.5:8080 &      registered for as long as this runs
+  quorate service list
+  quorate service show orders --healthy
+  quorate service watch orders --haproxy /etc/haproxy/conf.d/orders.cfg --reload 'systemctl reload haproxy'
+
+For admins and services. An instance that sends no heartbeat within its ttl is removed.";
+
+#[derive(Debug, Subcommand)]
+#[command(after_help = EXAMPLES)]
+pub(crate) enum Service {
+    /// Register an instance and send its heartbeats, until ctrl-c
+    Register(register::Register),
+    /// Remove an instance now; if it still sends heartbeats, it comes back
+    Deregister { service: String, instance: String },
+    /// List services by name, with the numbers of their instances
+    List {
+        /// At most so many [default: all]
+        #[arg(long)]
+        limit: Option<u32>,
+    },
+    /// Show the instances of a service
+    Show {
+        service: String,
+        /// Leave the critical ones out
+        #[arg(long)]
+        healthy: bool,
+    },
+    /// Follow a service, and keep files for HAProxy and Prometheus up to date
+    Watch(watch::Watch),
+}
+
+impl Service {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        match self {
+            Service::Register(register) => Box::pin(register.run(&client, output)).await,
+            Service::Deregister { service, instance } => {
+                client.delete_instance(&service, &instance).await?;
+                output.value(&json!({ "service": service, "deleted": instance }), || {
+                    format!("instance {} removed", visible_name(&instance))
+                })
+            }
+            Service::List { limit } => {
+                let page = async |limit, cursor: Option<String>| {
+                    let page = client.services(limit, cursor.as_deref()).await?;
+                    Ok((page.services, page.next_cursor))
+                };
+                let list = ServiceList {
+                    services: lists::all(limit, page).await?,
+                    next_cursor: None,
+                };
+                let row = |one: &ServiceSummary| {
+                    vec![one.service.clone(), one.instances.to_string(), one.healthy.to_string()]
+                };
+                output.table(&list, &["service", "instances", "healthy"], || {
+                    list.services.iter().map(row).collect()
+                })
+            }
+            Service::Show { service, healthy } => {
+                let query = ServiceQuery {
+                    healthy,
+                    ..ServiceQuery::default()
+                };
+                show(&client.service(&service, &query).await?, output)
+            }
+            Service::Watch(watch) => watch.run(&client, output).await,
+        }
+    }
+}
+
+fn show(service: &wire::Service, output: &Output) -> Result<(), Failure> {
+    let row = |instance: &Instance| {
+        let attributes = instance
+            .attributes
+            .clone()
+            .map(|attributes| abridged(&attributes.into()));
+        vec![
+            instance.instance.clone(),
+            instance.address.clone(),
+            instance.health.as_str().to_owned(),
+            attributes.unwrap_or_default(),
+        ]
+    };
+    let header = ["instance", "address", "health", "attributes"];
+    output.table(service, &header, || service.instances.iter().map(row).collect())
+}

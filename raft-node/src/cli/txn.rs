@@ -1,0 +1,60 @@
+//! `quorate txn`: several writes that are applied together or not at all.
+
+use std::path::PathBuf;
+
+use quorate_client::Client;
+use quorate_client::wire::{self, TxnOutcome};
+
+use super::exit::Failure;
+use super::input;
+use super::output::{Output, visible};
+use super::record::Fence;
+
+const EXAMPLES: &str = r#"Examples:
+  quorate txn sale.json
+  quorate txn - <<'END'
+  {"if":   [{"path": "/v1/records/stock/longjing", "rev": 41}],
+   "then": [{"method": "PUT", "path": "/v1/records/stock/longjing", "body": {"value": 11}},
+            {"method": "POST", "path": "/v1/rooms/tea/messages", "body": {"text": "One Longjing is sold."}}]}
+  END
+
+A condition has a path, and "rev" or "absent": true. If all hold, "then" runs, otherwise "else". An operation is a
+write of the API; if one is refused, none is applied. There are up to 128 conditions and 128 operations.
+
+If a condition does not hold and there is no "else", nothing is written and the exit code is 1. With an "else" it is
+0, and "succeeded" in --output json says which ran."#;
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+pub(crate) struct Txn {
+    /// The transaction as JSON; - is standard input
+    #[arg(default_value = "-")]
+    file: PathBuf,
+    #[command(flatten)]
+    fence: Fence,
+}
+
+impl Txn {
+    pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
+        let txn: wire::Txn = input::json(&self.file)?;
+        let outcome = self.fence.around(client).txn(&txn).await?;
+        if !outcome.succeeded && txn.otherwise.is_empty() {
+            let why = "a condition does not hold; nothing was written".to_owned();
+            return Err(Failure::No(412, "precondition_failed", why));
+        }
+        output.value(&outcome, || in_words(&txn, &outcome))
+    }
+}
+
+fn in_words(txn: &wire::Txn, outcome: &TxnOutcome) -> String {
+    let (operations, ran) = match outcome.succeeded {
+        true => (&txn.then, "\"then\" ran"),
+        false => (&txn.otherwise, "a condition does not hold, so \"else\" ran"),
+    };
+    let mut text = format!("{ran}; rev {}", outcome.rev);
+    for (operation, result) in operations.iter().zip(&outcome.results) {
+        let (method, path) = (operation.method.as_str(), visible(&operation.path));
+        text.push_str(&format!("\n{}  {method} {path}", result.status));
+    }
+    text
+}
