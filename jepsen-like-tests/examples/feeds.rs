@@ -16,7 +16,7 @@ use anyhow::{Context, Result, ensure};
 use futures::future::{join, try_join_all};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
-use quorate_torture::measure::{commit, machine, settle};
+use quorate_torture::measure::{commit, cpu, machine, settle};
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use reqwest::Method;
@@ -264,21 +264,6 @@ async fn entries(cluster: &Cluster) -> Result<f64> {
     cluster
         .metric(cluster.leader().await?, "quorate_raft_last_log_index")
         .await
-}
-
-/// Seconds that the nodes have computed.
-fn cpu(cluster: &Cluster) -> Result<f64> {
-    const TICKS: f64 = 100.0;
-    let mut seconds = 0.0;
-    for id in cluster.ids() {
-        let pid = cluster.node(id).process().id().context("the node runs")?;
-        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-        let (_, fields) = stat.rsplit_once(')').context("no process is named")?;
-        for ticks in fields.split_whitespace().skip(11).take(2) {
-            seconds += ticks.parse::<f64>()? / TICKS;
-        }
-    }
-    Ok(seconds)
 }
 
 async fn send_until(cluster: &Cluster, end: Instant, last: &AtomicUsize) -> Result<Vec<f64>> {

@@ -126,8 +126,8 @@ pub fn is_drain(f: &str) -> bool {
 /// Whether operations of this name are to change something in the cluster. Names of those that are not end in one
 /// of the words that say so, or belong to a fence, which is a resource outside.
 pub fn is_write(f: &str) -> bool {
-    const LOOKS: [&str; 10] = [
-        "read", "drain", "get", "list", "look", "stream", "deliver", "watch", "sync", "resume",
+    const LOOKS: [&str; 11] = [
+        "read", "drain", "get", "list", "look", "stream", "deliver", "watch", "sync", "resume", "process",
     ];
     !f.starts_with("fence.") && !LOOKS.iter().any(|word| f.ends_with(word))
 }

@@ -21,6 +21,7 @@ pub mod load;
 pub mod measure;
 pub mod nemesis;
 pub mod raw;
+pub mod receiver;
 pub mod run;
 pub mod stream;
 pub mod uploads;

@@ -218,6 +218,7 @@ async fn run_settings(
     let cluster = Cluster::options()
         .nodes(settings.nodes)
         .tls(settings.tls)
+        .receiver(workloads.iter().any(|workload| workload.receives()))
         .for_faults(isolation)
         .start()
         .await?;

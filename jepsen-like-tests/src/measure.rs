@@ -67,6 +67,21 @@ pub async fn memory(cluster: &Cluster) -> Result<Vec<f64>> {
     Ok(bytes)
 }
 
+/// Seconds that the nodes have computed.
+pub fn cpu(cluster: &Cluster) -> Result<f64> {
+    const TICKS: f64 = 100.0;
+    let mut seconds = 0.0;
+    for id in cluster.ids() {
+        let pid = cluster.node(id).process().id().context("the node runs")?;
+        let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
+        let (_, fields) = stat.rsplit_once(')').context("no process is named")?;
+        for ticks in fields.split_whitespace().skip(11).take(2) {
+            seconds += ticks.parse::<f64>()? / TICKS;
+        }
+    }
+    Ok(seconds)
+}
+
 /// Millions of bytes.
 pub fn mb(bytes: f64) -> String {
     format!("{:.1} MB", bytes / 1e6)

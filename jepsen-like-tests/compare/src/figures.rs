@@ -12,7 +12,7 @@ use crate::work::Work;
 /// One work in one round.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Sample {
-    /// Messages, values, reads or pages.
+    /// Messages, values, reads, pages or grants of a lock.
     pub(crate) per_second: f64,
     /// Of an operation: a batch is one.
     pub(crate) p50_ms: f64,

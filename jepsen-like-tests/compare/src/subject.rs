@@ -47,8 +47,9 @@ impl Subject {
     pub(crate) fn does(self, work: Work) -> bool {
         match self {
             Subject::Quorate => true,
-            Subject::Bare => !work.is_batch() && work != Work::Write1024,
-            Subject::Etcd | Subject::Postgres => !work.is_batch(),
+            Subject::Bare => !work.is_batch() && !matches!(work, Work::Write1024 | Work::Lock200),
+            Subject::Etcd => !work.is_batch(),
+            Subject::Postgres => !work.is_batch() && work != Work::Lock200,
             Subject::Nats | Subject::NatsSync => {
                 matches!(work, Work::Write1 | Work::Write64 | Work::Write256 | Work::Write1024)
             }
@@ -86,7 +87,8 @@ impl Subject {
             }
             Subject::Etcd => {
                 "default settings; put of distinct keys, linearizable range of 1 and of 50 keys; all requests at the leader, by gRPC \
-                 (tonic), each client with a connection, and at most 64 connections"
+                 (tonic), each client with a connection, and at most 64 connections; locks by its lock service, each owner with a \
+                 lease that was granted before"
             }
             Subject::Nats => {
                 "default settings; one stream, 3 replicas, file storage; publish, and wait for its acknowledgement; all connections to \

@@ -34,6 +34,9 @@ pub(crate) enum Work {
     /// 64 clients read a page of 50, linearizably
     #[value(name = "read-page")]
     ReadPage,
+    /// 200 owners wait for one lock, and each gives it back at once
+    #[value(name = "lock-200")]
+    Lock200,
     /// 8 clients write batches of 100 messages
     #[value(name = "batch-8")]
     Batch8,
@@ -46,13 +49,14 @@ pub(crate) enum Work {
 }
 
 impl Work {
-    pub(crate) const ALL: [Work; 9] = [
+    pub(crate) const ALL: [Work; 10] = [
         Work::Write1,
         Work::Write64,
         Work::Write256,
         Work::Write1024,
         Work::ReadOne,
         Work::ReadPage,
+        Work::Lock200,
         Work::Batch8,
         Work::Batch16,
         Work::BatchWs16,
@@ -73,6 +77,7 @@ impl Work {
             Work::Write1024 => "writes, 1,024 in flight",
             Work::ReadOne => "reads of one, 64 clients",
             Work::ReadPage => "reads of 50, 64 clients",
+            Work::Lock200 => "hand-overs of a lock, 200 owners",
             Work::Batch8 => "batches of 100, 8 clients",
             Work::Batch16 => "batches of 100, 16 clients",
             Work::BatchWs16 => "batches of 100, 16 in flight on WebSockets",
@@ -86,6 +91,7 @@ impl Work {
             Work::Write64 | Work::ReadOne | Work::ReadPage => 64,
             Work::Write256 => 256,
             Work::Write1024 => 1024,
+            Work::Lock200 => 200,
             Work::Batch8 => 8,
             Work::Batch16 | Work::BatchWs16 => 16,
         }

@@ -62,7 +62,7 @@ fn quorate_and_the_bare_handler_are_compared() {
     let cells = json["figures"].as_array().expect("a list");
     assert_eq!(
         cells.len(),
-        9 + 5,
+        10 + 5,
         "all work of the one, and what the other does: {json}"
     );
     for cell in cells {
@@ -71,9 +71,10 @@ fn quorate_and_the_bare_handler_are_compared() {
             assert!(medians[figure].as_f64().expect("a number") > 0.0, "{figure} of {cell}");
         }
         assert_eq!(medians["errors"], Value::Object(Default::default()), "{cell}");
-        let reads = cell["work"].as_str().expect("a name").starts_with("read");
+        let work = cell["work"].as_str().expect("a name");
+        let writes = work.starts_with("write") || work.starts_with("batch");
         let back = &medians["read_back"];
-        assert_eq!(back["asked"].as_u64().expect("a number") > 0, !reads, "{cell}");
+        assert_eq!(back["asked"].as_u64().expect("a number") > 0, writes, "{cell}");
         assert_eq!(back["asked"], back["held"], "{cell}");
         let is_bare = cell["system"] == "bare";
         assert_eq!(cell["quorate_ratio"].is_number(), is_bare, "{cell}");
@@ -140,7 +141,7 @@ fn postgresql_is_driven_where_it_is_installed() {
     let json = std::fs::read(out.path().join("compare.json")).expect("it was written");
     let json: Value = serde_json::from_slice(&json).expect("it is JSON");
     let cells = json["figures"].as_array().expect("a list");
-    assert_eq!(cells.len(), 6, "all but batches: {json}");
+    assert_eq!(cells.len(), 6, "all but batches and locks: {json}");
     for cell in cells {
         let medians = &cell["medians"];
         for figure in ["per_second", "servers_us"] {

@@ -4,6 +4,8 @@
 //! A [`Checker`] looks at the events it knows (by `f`) and passes over all others, so that one history
 //! holds all workloads and every checker can be run over any history.
 
+pub mod bank;
+pub mod consumers;
 pub mod feeds;
 pub mod files;
 pub mod locks;
@@ -169,6 +171,8 @@ pub fn all() -> Vec<Box<dyn Checker>> {
         Box::new(sessions::Sessions),
         Box::new(feeds::Feeds),
         Box::new(files::Files),
+        Box::new(bank::Bank),
+        Box::new(consumers::Consumers),
     ]
 }
 

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::Checker;
 use crate::history::{Event, Kind, Process};
 
 /// A history in the making. Times are given in whole units; each event ends up in the order in which it is told.
@@ -82,6 +83,13 @@ impl Script {
             event.index = index as u64;
         }
         events
+    }
+
+    /// The kind of each violation that the checker finds: the words before the colon.
+    pub(crate) fn found_by(&self, checker: &dyn Checker) -> Vec<String> {
+        let judgement = checker.check(&self.events).expect("the history is well-formed");
+        let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
+        judgement.violations.iter().map(kind).collect()
     }
 
     fn last(&mut self) -> &mut Event {

@@ -22,7 +22,7 @@ mod panics;
 mod process;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -84,6 +84,7 @@ pub struct Options {
     binary: Option<PathBuf>,
     data: Option<PathBuf>,
     tls: bool,
+    receiver: bool,
 }
 
 impl Options {
@@ -150,6 +151,12 @@ impl Options {
         self
     }
 
+    /// Allows the nodes to send requests to [`Cluster::receiver_address`].
+    pub fn receiver(mut self, receiver: bool) -> Self {
+        self.receiver = receiver;
+        self
+    }
+
     /// All that faults need: [`Options::isolated`] where that is permitted, else [`Options::breakable_links`],
     /// and [`Options::levers`].
     pub fn for_faults(self, isolation: Option<Isolation>) -> Self {
@@ -186,6 +193,10 @@ impl Options {
         if namespaces.is_some() {
             // Nobody but this run is in its network.
             serve_args.push("--insecure-listen".to_owned());
+        }
+        if self.receiver {
+            let address = receiver_address(namespaces.as_ref());
+            serve_args.extend(["--outgoing-allow".to_owned(), address.to_string()]);
         }
         let ids: Vec<u64> = (1..=self.nodes).collect();
         let diallers = Diallers::default();
@@ -331,6 +342,7 @@ impl Cluster {
             binary: None,
             data: None,
             tls: false,
+            receiver: false,
         }
     }
 
@@ -474,6 +486,11 @@ impl Cluster {
 
     pub fn http(&self) -> &Http {
         &self.http
+    }
+
+    /// Where the nodes can reach this process.
+    pub fn receiver_address(&self) -> IpAddr {
+        receiver_address(self.namespaces.as_ref())
     }
 
     /// A place for a test's own files, gone with the cluster.
@@ -695,6 +712,10 @@ impl Cluster {
             );
         }
     }
+}
+
+fn receiver_address(namespaces: Option<&Namespaces>) -> IpAddr {
+    namespaces.map_or(Ipv4Addr::LOCALHOST.into(), Namespaces::outside)
 }
 
 fn copy_folder(from: &Path, to: &Path) -> Result<()> {

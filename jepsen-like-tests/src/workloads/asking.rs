@@ -214,6 +214,11 @@ impl Client {
     }
 }
 
+/// Of a cluster that is well: a node to ask.
+pub(super) fn any_node(stage: &Stage) -> Result<u64> {
+    stage.cluster.ids().first().copied().context("a cluster has nodes")
+}
+
 /// Of a cluster that is well: the answer of this status, for which some attempts may be needed.
 pub(super) async fn well(stage: &Stage, node: u64, call: Call, status: u16) -> Result<Answer> {
     let asked = format!("{} {}", call.method, call.path);

@@ -3,7 +3,9 @@
 
 mod append;
 mod asking;
+pub mod bank;
 mod batches;
+pub mod consumers;
 pub mod feeds;
 pub mod files;
 pub mod locks;
@@ -75,6 +77,11 @@ pub trait Workload: Send + Sync {
     /// One line: what its clients do.
     fn about(&self) -> &'static str;
 
+    /// Whether the nodes must be allowed to send requests to it: [`crate::cluster::Options::receiver`].
+    fn receives(&self) -> bool {
+        false
+    }
+
     /// Makes the rooms, users and locks that its clients use, on a cluster that is well.
     async fn prepare(&self, stage: &Arc<Stage>) -> Result<()>;
 
@@ -106,5 +113,7 @@ pub fn all() -> Vec<Box<dyn Workload>> {
         Box::new(sessions::Sessions),
         Box::new(feeds::Feeds::default()),
         Box::new(files::Files::default()),
+        Box::new(bank::Bank),
+        Box::new(consumers::Consumers::default()),
     ]
 }

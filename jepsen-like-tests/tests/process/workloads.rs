@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use quorate_torture::checker::bank::{self, Bank as BankChecker};
+use quorate_torture::checker::consumers::{self, Consumers as ConsumerChecker};
 use quorate_torture::checker::feeds::{self, Feeds as FeedChecker};
 use quorate_torture::checker::files::{self, Files as FileChecker};
 use quorate_torture::checker::locks::{ACQUIRE, LOOK, LockChecker, RENEW};
@@ -18,6 +20,8 @@ use quorate_torture::checker::{Checker, Judgement};
 use quorate_torture::cluster::Cluster;
 use quorate_torture::history::{Event, History, Kind};
 use quorate_torture::wait::eventually;
+use quorate_torture::workloads::bank::Bank;
+use quorate_torture::workloads::consumers::Consumers;
 use quorate_torture::workloads::feeds::Feeds;
 use quorate_torture::workloads::files::Files;
 use quorate_torture::workloads::locks::{Locks, UnfencedLocks};
@@ -67,7 +71,7 @@ impl Run {
 
 /// Lets the clients work while leaders die. Goes on until `enough` of the history.
 async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Result<Run> {
-    let cluster = Arc::new(Cluster::options().start().await?);
+    let cluster = Arc::new(Cluster::options().receiver(workload.receives()).start().await?);
     let history = Arc::new(History::to_file(&cluster.folder().join("history.jsonl"))?);
     let stage = Stage::new(cluster.clone(), history.clone(), 1);
     workload.prepare(&stage).await?;
@@ -255,6 +259,40 @@ async fn locks_have_one_holder_and_fenced_counters_lose_nothing_while_leaders_di
     run.assert_found(&[&Updates], |events| {
         let (first, last) = first_and_last(events, ADD);
         events[last].value = events[first].value.clone();
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_total_of_a_bank_stays_while_leaders_die() {
+    let run = run(&Bank, |events| count(events, bank::TRANSFER) >= 20).await.unwrap();
+    run.assert_no_violations();
+    run.assert_found(&[&BankChecker], |events| {
+        done(events, bank::READ).next().unwrap().value.as_mut().unwrap()["account-0"] = 1_000_000.into();
+    });
+    run.assert_found(&[&BankChecker], |events| {
+        let ledger = done(events, bank::LEDGER).next().unwrap();
+        ledger.value.as_mut().unwrap().as_array_mut().unwrap().pop();
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
+    let enough = |events: &[Event]| ConsumerChecker.check(events).unwrap().counts["redeliveries"] > 0;
+    let run = run(&Consumers::default(), enough).await.unwrap();
+    run.assert_no_violations();
+    let judgement = run.judgement("consumers");
+    for what in ConsumerChecker.needs() {
+        assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
+    }
+    // The receiver has refused the first message of a room whenever it came.
+    run.assert_found(&[&ConsumerChecker], |events| {
+        for at in 0..events.len() {
+            if events[at].f == consumers::HOOK && events[at].value.as_ref().is_some_and(|asked| asked["seq"] == 1) {
+                let process = events[at].process;
+                let end = events[at + 1..].iter_mut().find(|event| event.process == process);
+                end.unwrap().kind = Kind::Fail;
+            }
+        }
     });
 }
 

@@ -10,6 +10,7 @@ use quorate_torture::wait::Patience;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status};
 
+use super::etcd_locks::Locks;
 use super::etcd_wire::{Put, Range, put, range, standing};
 use super::{How, Program, System, measure};
 use crate::figures::Sample;
@@ -112,6 +113,7 @@ impl System for Etcd {
                 };
                 measure(gets, work, how, &self.servers).await
             }
+            Work::Lock200 => measure(Locks::new(channels, work.clients()).await?, work, how, &self.servers).await,
             Work::Batch8 | Work::Batch16 | Work::BatchWs16 => bail!("etcd has no {}", work.title()),
         }
     }
@@ -221,7 +223,7 @@ fn holds(texts: &Texts, value: &[u8], number: u64) -> bool {
     std::str::from_utf8(value).is_ok_and(|text| texts.is(text, number))
 }
 
-fn fault(status: &Status) -> Fault {
+pub(super) fn fault(status: &Status) -> Fault {
     Fault::code(match status.code() {
         Code::ResourceExhausted => "resource_exhausted",
         Code::Unavailable => "unavailable",

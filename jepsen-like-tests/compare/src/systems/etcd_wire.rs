@@ -1,5 +1,5 @@
-//! As much of etcd's gRPC as is needed, over Tonic: fields of `rpc.proto` and `kv.proto` by their numbers. They are
-//! few, and so they are written and read here by hand, as Protocol Buffers have them.
+//! As much of etcd's gRPC as is needed, over Tonic: fields of `rpc.proto`, `kv.proto` and `v3lock.proto` by their
+//! numbers. They are few, and so they are written and read here by hand, as Protocol Buffers have them.
 
 use axum::http::uri::PathAndQuery;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -11,6 +11,9 @@ use tonic::{Request, Status};
 const PUT: &str = "/etcdserverpb.KV/Put";
 const RANGE: &str = "/etcdserverpb.KV/Range";
 const STATUS: &str = "/etcdserverpb.Maintenance/Status";
+const LEASE_GRANT: &str = "/etcdserverpb.Lease/LeaseGrant";
+const LOCK: &str = "/v3lockpb.Lock/Lock";
+const UNLOCK: &str = "/v3lockpb.Lock/Unlock";
 
 /// The types of fields that there are, by their numbers.
 const VARINT: u64 = 0;
@@ -51,6 +54,32 @@ pub(super) async fn range(channel: &Channel, range: &Range) -> Result<Vec<Bytes>
 
 pub(super) async fn standing(channel: &Channel) -> Result<Standing, Status> {
     Standing::decode(call(channel, STATUS, Bytes::new()).await?).ok_or_else(|| foreign(STATUS))
+}
+
+pub(super) async fn grant_lease(channel: &Channel, lease: u64, ttl_s: u64) -> Result<(), Status> {
+    let mut request = BytesMut::new();
+    put_number(&mut request, 1, ttl_s);
+    put_number(&mut request, 2, lease);
+    call(channel, LEASE_GRANT, request.freeze()).await.map(drop)
+}
+
+/// Waits for the lock. Answers with the key that holds it.
+pub(super) async fn lock(channel: &Channel, name: &[u8], lease: u64) -> Result<Bytes, Status> {
+    let mut request = BytesMut::new();
+    put_bytes(&mut request, 1, name);
+    put_number(&mut request, 2, lease);
+    let mut answer = call(channel, LOCK, request.freeze()).await?;
+    loop {
+        if let (2, Field::Bytes(key)) = field(&mut answer).ok_or_else(|| foreign(LOCK))? {
+            return Ok(key);
+        }
+    }
+}
+
+pub(super) async fn unlock(channel: &Channel, key: &[u8]) -> Result<(), Status> {
+    let mut request = BytesMut::new();
+    put_bytes(&mut request, 1, key);
+    call(channel, UNLOCK, request.freeze()).await.map(drop)
 }
 
 fn foreign(path: &str) -> Status {
@@ -120,8 +149,7 @@ impl Range {
         if !self.end.is_empty() {
             put_bytes(&mut out, 2, &self.end);
         }
-        put_varint(&mut out, 3 << 3 | VARINT);
-        put_varint(&mut out, self.limit);
+        put_number(&mut out, 3, self.limit);
         out.freeze()
     }
 }
@@ -208,6 +236,11 @@ fn put_varint(out: &mut BytesMut, mut value: u64) {
         value >>= 7;
     }
     out.put_u8(value as u8);
+}
+
+fn put_number(out: &mut BytesMut, field: u64, number: u64) {
+    put_varint(out, field << 3 | VARINT);
+    put_varint(out, number);
 }
 
 fn put_bytes(out: &mut BytesMut, field: u64, bytes: &[u8]) {

@@ -2,6 +2,7 @@
 
 mod bare;
 mod etcd;
+mod etcd_locks;
 mod etcd_wire;
 mod nats;
 mod postgres;

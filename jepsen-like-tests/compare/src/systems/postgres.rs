@@ -125,7 +125,9 @@ impl System for Postgres {
                 };
                 measure(selects, work, how, &self.servers).await
             }
-            Work::Batch8 | Work::Batch16 | Work::BatchWs16 => bail!("PostgreSQL has no {}", work.title()),
+            Work::Lock200 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => {
+                bail!("PostgreSQL has no {}", work.title())
+            }
         }
     }
 }

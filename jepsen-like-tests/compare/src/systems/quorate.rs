@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use quorate_bench::quorate::{
-    Batches, Door, Http, PagePlace, Pages, Protocol, Reads, Sends, Sockets, Stage, Wanted, Wiring,
+    Batches, Door, Http, Locks, PagePlace, Pages, Protocol, Reads, Sends, Sockets, Stage, Wanted, Wiring,
 };
 use quorate_client::{Client, Level, Options};
 use quorate_torture::wait::Patience;
@@ -25,6 +25,8 @@ pub(crate) const MESSAGES: u64 = 100;
 const BATCH_SOCKETS: usize = 8;
 /// For what is made before the work and read back after it.
 const STAGE_DEADLINE: Duration = Duration::from_secs(60);
+/// An owner waits for the lock almost as long as the generator waits for an answer.
+const LOCK_WAIT: Duration = Duration::from_secs(9);
 /// A name that tells runs apart begins with this.
 const PREFIX: &str = "compare";
 
@@ -91,6 +93,10 @@ impl System for Quorate {
                 let batches = Batches::new(Door::Http(http), stage.clone(), false, BATCH);
                 measure(batches, work, how, servers).await
             }
+            Work::Lock200 => {
+                let locks = Locks::new(http, &stage, 1, work.clients(), Duration::ZERO, LOCK_WAIT)?;
+                measure(locks, work, how, servers).await
+            }
             Work::BatchWs16 => {
                 let batches = Batches::new(sockets(BATCH_SOCKETS), stage.clone(), false, BATCH);
                 measure(batches, work, how, servers).await
@@ -119,7 +125,9 @@ pub(super) async fn over_http(
             let pages = Pages::new(http, stage, Level::Linearizable, PagePlace::Any, PAGE);
             measure(pages, work, how, servers).await
         }
-        Work::Write1024 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => bail!("{} is no such work", work.title()),
+        Work::Write1024 | Work::Lock200 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => {
+            bail!("{} is no such work", work.title())
+        }
     }
 }
 

@@ -1,0 +1,226 @@
+//! The consumer checker: do the members of a group, and the receiver of hooks, get every message, in order for each room?
+//!
+//! A message may come again, also after later ones. In order means that none is handled before the one that precedes it.
+//!
+//! | `f` | `key` | beginning | end |
+//! |---|---|---|---|
+//! | `consumer.send` | the room | `value`: a text that is sent once | `ok`: `seq` |
+//! | `consumer.deliver` | the group | `value`: its `visibility_ms` | `ok`: `value`: a list of [`Delivery`] |
+//! | `consumer.process` | the group | `value`: the deliveries that a member has worked on | |
+//! | `consumer.ack`, `consumer.nack` | the group | `value`: ids | |
+//! | `consumer.drain` | the group | | `ok`: `value`: [`Counters`] |
+//! | `hook.deliver` | the room | `value`: a [`Delivery`] with the `webhook-id` | `ok` or `fail`, as the receiver answers |
+
+mod batches;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context, Result, bail};
+use serde::{Deserialize, Serialize};
+
+use super::operation::Outcome;
+use super::pairs::{Pair, pairs};
+use super::{Checker, Judgement};
+use crate::history::Event;
+
+pub const SEND: &str = "consumer.send";
+pub const DELIVER: &str = "consumer.deliver";
+pub const PROCESS: &str = "consumer.process";
+pub const ACK: &str = "consumer.ack";
+pub const NACK: &str = "consumer.nack";
+pub const DRAIN: &str = "consumer.drain";
+pub const HOOK: &str = "hook.deliver";
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Delivery {
+    pub id: String,
+    /// 0 for a hook, which does not tell.
+    pub attempt: u64,
+    pub room: String,
+    pub seq: u64,
+    pub text: String,
+}
+
+impl Delivery {
+    fn message(&self) -> Message {
+        (self.room.clone(), self.seq)
+    }
+}
+
+/// What the group says of itself in the end.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Counters {
+    pub redelivered: u64,
+    pub dead: u64,
+}
+
+/// Its room and its seq.
+type Message = (String, u64);
+
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Consumers;
+
+impl Checker for Consumers {
+    fn name(&self) -> &'static str {
+        "consumers"
+    }
+
+    fn about(&self) -> &'static str {
+        "a group and a hook get every acknowledged message, in order for each room, and redeliveries are counted"
+    }
+
+    fn needs(&self) -> &'static [&'static str] {
+        &[
+            "acknowledged sends",
+            "redeliveries",
+            "refused hook requests",
+            "drained groups",
+        ]
+    }
+
+    fn check(&self, events: &[Event]) -> Result<Judgement> {
+        let mut judgement = Judgement::default();
+        let all = pairs(events, &["consumer.", "hook."])?;
+        let mut sends = Sends::default();
+        let (mut group, mut hook) = (Handled::by("the group"), Handled::by("the hook"));
+        let (mut refused, mut counters) = (0, None);
+        let mut webhook_ids: BTreeMap<Message, String> = BTreeMap::new();
+        let mut webhook_messages: BTreeMap<String, Message> = BTreeMap::new();
+        for pair in &all {
+            let (index, is_done) = (pair.index(), pair.outcome() == Outcome::Done);
+            match pair.f() {
+                SEND => sends.add(pair)?,
+                PROCESS => {
+                    for delivery in pair.asked::<Vec<Delivery>>()? {
+                        group.look(index, &delivery, &mut sends, &mut judgement);
+                        group.add(delivery);
+                    }
+                }
+                HOOK => {
+                    let delivery: Delivery = pair.asked()?;
+                    hook.look(index, &delivery, &mut sends, &mut judgement);
+                    let (id, message) = (&delivery.id, delivery.message());
+                    if webhook_ids.entry(message.clone()).or_insert_with(|| id.clone()) != id
+                        || *webhook_messages.entry(id.clone()).or_insert_with(|| message.clone()) != message
+                    {
+                        judgement.violation(format_args!(
+                            "wrong webhook-id: event {index} has {id} for {message:?}, unlike an earlier request"
+                        ));
+                    }
+                    match is_done {
+                        true => hook.add(delivery),
+                        false => refused += 1,
+                    }
+                }
+                DRAIN if is_done => counters = Some(pair.answered::<Counters>()?),
+                DELIVER | ACK | NACK | DRAIN => {}
+                other => bail!("event {index}: unknown operation {other}"),
+            }
+        }
+        let redeliveries = batches::check(&all, &mut judgement)?;
+        // Before the drain, messages may still be on their way.
+        if let Some(Counters { redelivered, dead }) = counters {
+            group.has_all(&sends, &mut judgement);
+            hook.has_all(&sends, &mut judgement);
+            // The group also counts deliveries whose answer was lost.
+            if redelivered < redeliveries {
+                judgement.violation(format_args!(
+                    "not counted: members got {redeliveries} redeliveries, and the group counts {redelivered}"
+                ));
+            }
+            if dead > 0 {
+                judgement.violation(format_args!("dead letters: {dead}, though no change failed so often"));
+            }
+        }
+        judgement.counts.extend([
+            ("acknowledged sends", sends.acknowledged.len() as u64),
+            ("redeliveries", redeliveries),
+            ("messages processed again", group.repeated),
+            ("refused hook requests", refused),
+            ("hook requests accepted again", hook.repeated),
+            ("drained groups", u64::from(counters.is_some())),
+        ]);
+        Ok(judgement)
+    }
+}
+
+/// The sends that have begun so far.
+#[derive(Default)]
+struct Sends {
+    /// By room and text, those that may have happened, each with its seq once that is known.
+    seqs: BTreeMap<(String, String), Option<u64>>,
+    /// With the event of each.
+    acknowledged: Vec<(u64, Message)>,
+}
+
+impl Sends {
+    fn add(&mut self, send: &Pair) -> Result<()> {
+        let room = send.key()?.to_owned();
+        let seq = match send.outcome() {
+            Outcome::Refused => return Ok(()),
+            Outcome::Unknown => None,
+            Outcome::Done => {
+                let seq = send.end.and_then(|end| end.seq);
+                Some(seq.with_context(|| format!("the end of event {} has no seq", send.index()))?)
+            }
+        };
+        self.acknowledged
+            .extend(seq.map(|seq| (send.index(), (room.clone(), seq))));
+        self.seqs.insert((room, send.asked()?), seq);
+        Ok(())
+    }
+
+    /// The first delivery of a send whose outcome is unknown decides its seq.
+    fn explains(&mut self, delivery: &Delivery) -> bool {
+        let seq = self.seqs.get_mut(&(delivery.room.clone(), delivery.text.clone()));
+        seq.is_some_and(|seq| *seq.get_or_insert(delivery.seq) == delivery.seq)
+    }
+}
+
+/// The messages that the group has processed, or the hook's receiver has accepted.
+struct Handled {
+    who: &'static str,
+    messages: BTreeSet<Message>,
+    repeated: u64,
+}
+
+impl Handled {
+    fn by(who: &'static str) -> Self {
+        Self {
+            who,
+            messages: BTreeSet::new(),
+            repeated: 0,
+        }
+    }
+
+    fn look(&self, index: u64, delivery: &Delivery, sends: &mut Sends, judgement: &mut Judgement) {
+        let (who, Delivery { room, seq, text, .. }) = (self.who, delivery);
+        if !sends.explains(delivery) {
+            judgement.violation(format_args!(
+                "not sent: {who} gets {text:?} as {seq} of {room} in event {index}"
+            ));
+        }
+        if *seq > 1 && !self.messages.contains(&(room.clone(), seq - 1)) {
+            judgement.violation(format_args!(
+                "out of order: {who} gets {seq} of {room} in event {index}, and has not handled the one before"
+            ));
+        }
+    }
+
+    fn add(&mut self, delivery: Delivery) {
+        self.repeated += u64::from(!self.messages.insert((delivery.room, delivery.seq)));
+    }
+
+    fn has_all(&self, sends: &Sends, judgement: &mut Judgement) {
+        for (index, message) in &sends.acknowledged {
+            if !self.messages.contains(message) {
+                let (who, (room, seq)) = (self.who, message);
+                judgement.violation(format_args!(
+                    "never handled: {who} lacks {seq} of {room}, which event {index} sent"
+                ));
+            }
+        }
+    }
+}

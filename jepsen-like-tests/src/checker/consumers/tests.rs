@@ -1,0 +1,180 @@
+use serde_json::{Value, json};
+
+use super::*;
+use crate::checker::testing::Script;
+use crate::history::Kind;
+
+const VISIBILITY_MS: u64 = 100;
+
+/// Each operation takes a millisecond, and the next begins a millisecond later.
+#[derive(Default)]
+struct Story {
+    script: Script,
+    now_ms: u64,
+}
+
+fn delivery(seq: u64, attempt: u64) -> Value {
+    json!({ "id": format!("{seq}-{attempt}"), "attempt": attempt, "room": "r", "seq": seq, "text": format!("m{seq}") })
+}
+
+fn deliveries(these: &[(u64, u64)]) -> Value {
+    these.iter().map(|(seq, attempt)| delivery(*seq, *attempt)).collect()
+}
+
+impl Story {
+    /// Three messages are sent, and the hook's receiver has the first two.
+    fn new() -> Self {
+        let mut story = Self::default();
+        for seq in 1..=3 {
+            story.did(SEND, format!("m{seq}"), Kind::Ok).seq(seq);
+        }
+        story.hook(1, Kind::Fail).hook(1, Kind::Ok).hook(2, Kind::Ok);
+        story
+    }
+
+    fn did(&mut self, f: &str, asked: impl Into<Value>, kind: Kind) -> &mut Script {
+        self.now_ms += 2;
+        let (process, ns) = (self.now_ms, self.now_ms * 1_000_000);
+        self.script.begin(process, ns, f, "r").value(asked);
+        self.script.end(process, ns + 1_000_000, kind)
+    }
+
+    /// Seqs, each with its attempt.
+    fn get(&mut self, these: &[(u64, u64)]) -> &mut Self {
+        self.did(DELIVER, VISIBILITY_MS, Kind::Ok).value(deliveries(these));
+        self
+    }
+
+    fn process(&mut self, these: &[(u64, u64)]) -> &mut Self {
+        self.did(PROCESS, deliveries(these), Kind::Ok);
+        self
+    }
+
+    fn reply(&mut self, f: &str, these: &[(u64, u64)]) -> &mut Self {
+        let ids = these.iter().map(|(seq, attempt)| format!("{seq}-{attempt}"));
+        self.did(f, Value::from_iter(ids), Kind::Ok);
+        self
+    }
+
+    fn work(&mut self, these: &[(u64, u64)]) -> &mut Self {
+        self.get(these).process(these).reply(ACK, these)
+    }
+
+    fn time_out(&mut self) -> &mut Self {
+        self.now_ms += VISIBILITY_MS;
+        self
+    }
+
+    fn hook(&mut self, seq: u64, kind: Kind) -> &mut Self {
+        self.did(HOOK, delivery(seq, 0), kind);
+        self
+    }
+
+    fn drain(&mut self, redelivered: u64, dead: u64) -> &mut Self {
+        let counters = json!(Counters { redelivered, dead });
+        self.did(DRAIN, Value::Null, Kind::Ok).value(counters);
+        self
+    }
+
+    fn found(&self) -> Vec<String> {
+        self.script.found_by(&Consumers)
+    }
+}
+
+/// A member dies in the midst of a batch, another gives one back, and an old leader repeats a request.
+fn good() -> Story {
+    let mut story = Story::new();
+    story.get(&[(1, 1), (2, 1)]).process(&[(1, 1)]).time_out();
+    story.get(&[(1, 2)]).reply(NACK, &[(1, 2)]);
+    story.work(&[(1, 3)]).work(&[(2, 2), (3, 1)]);
+    story.hook(3, Kind::Ok).hook(1, Kind::Ok);
+    story
+}
+
+#[test]
+fn a_good_history_passes_and_is_counted() {
+    let events = good().drain(3, 0).script.events();
+    let judgement = Consumers.check(&events).expect("the history is well-formed");
+    assert_eq!(judgement.violations, [""; 0]);
+    let expected = [
+        ("acknowledged sends", 3),
+        ("drained groups", 1),
+        ("hook requests accepted again", 1),
+        ("messages processed again", 1),
+        ("redeliveries", 3),
+        ("refused hook requests", 1),
+    ];
+    assert_eq!(Vec::from_iter(judgement.counts), expected);
+}
+
+#[test]
+fn the_last_message_must_come_too() {
+    let (two, all) = ([(1, 1), (2, 1)], [(1, 1), (2, 1), (3, 1)]);
+    let found = Story::new().work(&two).hook(3, Kind::Ok).drain(0, 0).found();
+    assert_eq!(found, ["never handled"]);
+    let found = Story::new().work(&all).hook(3, Kind::Fail).drain(0, 0).found();
+    assert_eq!(found, ["never handled"]);
+}
+
+#[test]
+fn a_message_that_overtakes_another_is_found() {
+    assert_eq!(
+        Story::new().work(&[(1, 1), (3, 1)]).found(),
+        ["out of order", "skipped"]
+    );
+    assert_eq!(Story::new().work(&[(2, 1)]).found(), ["out of order", "skipped"]);
+    // The member died after its work, so only the group's own order is broken.
+    let mut story = Story::new();
+    story.get(&[(1, 1)]).process(&[(1, 1)]).time_out().work(&[(2, 1)]);
+    assert_eq!(story.found(), ["skipped"]);
+
+    let mut story = Story::new();
+    story.did(SEND, "m4", Kind::Info);
+    assert_eq!(story.hook(3, Kind::Fail).hook(4, Kind::Fail).found(), ["out of order"]);
+}
+
+#[test]
+fn a_message_that_nobody_sent_is_found() {
+    for (kind, found) in [(Kind::Info, &[][..]), (Kind::Fail, &["not sent"][..])] {
+        let mut story = good();
+        story.did(SEND, "m4", kind);
+        assert_eq!(story.work(&[(4, 1)]).found(), found);
+    }
+    let (mut story, mut other) = (Story::new(), delivery(3, 0));
+    other["text"] = json!("m1");
+    story.did(HOOK, other, Kind::Ok);
+    assert_eq!(story.found(), ["not sent"]);
+}
+
+#[test]
+fn a_room_has_one_holder_until_its_visibility_ends() {
+    assert_eq!(Story::new().get(&[(1, 1)]).get(&[(1, 2)]).found(), ["two holders"]);
+    let mut story = Story::new();
+    story.get(&[(1, 1), (2, 1)]).reply(ACK, &[(1, 1)]).get(&[(2, 2)]);
+    assert_eq!(story.found(), ["two holders"]);
+}
+
+#[test]
+fn only_an_acknowledgement_in_time_counts() {
+    assert_eq!(
+        Story::new().work(&[(1, 1)]).get(&[(1, 2)]).found(),
+        ["acknowledgement lost"]
+    );
+    let mut late = Story::new();
+    late.get(&[(1, 1)]).time_out().reply(ACK, &[(1, 1)]).get(&[(1, 2)]);
+    assert_eq!(late.found(), [""; 0]);
+}
+
+#[test]
+fn wrong_counts_and_ids_are_found() {
+    assert_eq!(good().drain(2, 0).found(), ["not counted"]);
+    assert_eq!(good().drain(3, 1).found(), ["dead letters"]);
+    let found = Story::new().get(&[(1, 1)]).time_out().get(&[(1, 1)]).found();
+    assert_eq!(found, ["id used twice", "wrong attempt"]);
+    for (seq, id) in [(2, "new"), (3, "1-0")] {
+        let (mut story, mut request) = (Story::new(), delivery(seq, 0));
+        request["id"] = json!(id);
+        story.did(HOOK, request, Kind::Ok);
+        assert_eq!(story.found(), ["wrong webhook-id"]);
+    }
+}

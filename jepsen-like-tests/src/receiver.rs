@@ -1,0 +1,62 @@
+//! An HTTP server for the requests that nodes make, such as those of hooks.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use http_body_util::BodyExt;
+use hyper::body::{Bytes, Incoming};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::TokioIo;
+use tokio::net::TcpListener;
+use tokio::task::{JoinHandle, JoinSet};
+
+/// Listens until it is dropped.
+#[derive(Debug)]
+pub struct Receiver {
+    url: String,
+    task: JoinHandle<()>,
+}
+
+impl Receiver {
+    /// On a free port of `address`. `answer` sees each request that has arrived whole.
+    pub async fn start(
+        address: IpAddr,
+        answer: impl Fn(Request<Bytes>) -> StatusCode + Send + Sync + 'static,
+    ) -> Result<Self> {
+        let listener = TcpListener::bind((address, 0)).await;
+        let listener = listener.with_context(|| format!("failed to listen at {address}"))?;
+        let url = format!("http://{}/", listener.local_addr()?);
+        let answer = Arc::new(answer);
+        let service = service_fn(move |request: Request<Incoming>| {
+            let answer = answer.clone();
+            async move {
+                let (head, body) = request.into_parts();
+                let body = body.collect().await?.to_bytes();
+                let mut response = Response::new(String::new());
+                *response.status_mut() = answer(Request::from_parts(head, body));
+                hyper::Result::Ok(response)
+            }
+        });
+        let task = tokio::spawn(async move {
+            let mut connections = JoinSet::new();
+            while let Ok((socket, _)) = listener.accept().await {
+                connections.spawn(http1::Builder::new().serve_connection(TokioIo::new(socket), service.clone()));
+                while connections.try_join_next().is_some() {}
+            }
+        });
+        Ok(Self { url, task })
+    }
+
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+}
+
+impl Drop for Receiver {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}

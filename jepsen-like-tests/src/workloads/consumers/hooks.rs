@@ -1,0 +1,128 @@
+//! The hooks of the rooms, and their receiver, which writes each request into the history.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use hyper::body::Bytes;
+use hyper::{Request, StatusCode};
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use super::{ROOMS, Reached, delivery};
+use crate::checker::consumers::HOOK;
+use crate::history::{Entry, History, Kind};
+use crate::http::Call;
+use crate::receiver::Receiver;
+use crate::workloads::Stage;
+use crate::workloads::asking::{any_node, well};
+
+/// The receiver refuses none, one or two requests before it accepts one: half of all. If it tossed a coin, some change of a
+/// long run would fail ten times in a row, and its room would wait for minutes.
+const REFUSALS_MAX: u32 = 2;
+/// The drain gives up when nothing new was accepted for so long. Faults may have made a hook back off for a while.
+const SILENCE_MAX: Duration = Duration::from_secs(120);
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+#[derive(Debug)]
+pub(super) struct Hooks {
+    desk: Arc<Desk>,
+    _receiver: Receiver,
+}
+
+/// What the receiver knows.
+#[derive(Debug)]
+struct Desk {
+    history: Arc<History>,
+    /// With the refusals that are left for each room. Held for one draw.
+    dice: Mutex<(ChaCha8Rng, BTreeMap<String, u32>)>,
+    accepted: Reached,
+    /// What was wrong with the first request that broke the contract.
+    complaint: OnceLock<String>,
+}
+
+impl Hooks {
+    pub(super) async fn make(stage: &Stage) -> Result<Self> {
+        let desk = Arc::new(Desk {
+            history: stage.history.clone(),
+            dice: Mutex::new((ChaCha8Rng::seed_from_u64(stage.seed), BTreeMap::new())),
+            accepted: Reached::default(),
+            complaint: OnceLock::new(),
+        });
+        let shared = desk.clone();
+        let answer = move |request: Request<Bytes>| {
+            shared.answer(&request).unwrap_or_else(|error| {
+                shared.complaint.get_or_init(|| format!("{error:#}"));
+                StatusCode::BAD_REQUEST
+            })
+        };
+        let receiver = Receiver::start(stage.cluster.receiver_address(), answer).await?;
+        for room in ROOMS {
+            let hook = json!({ "url": receiver.url(), "room": room, "events": ["message"] });
+            well(
+                stage,
+                any_node(stage)?,
+                Call::put(format!("/v1/hooks/{room}"), &hook),
+                200,
+            )
+            .await?;
+        }
+        Ok(Self {
+            desk,
+            _receiver: receiver,
+        })
+    }
+
+    /// Until the receiver has all that was sent, or nothing comes any more.
+    pub(super) async fn wait_for(&self, sent: &Reached) -> Result<()> {
+        let (mut lacked, mut since) = (u64::MAX, Instant::now());
+        while lacked > 0 && since.elapsed() < SILENCE_MAX {
+            if let Some(complaint) = self.desk.complaint.get() {
+                bail!("a request of a hook: {complaint}");
+            }
+            let lacks = self.desk.accepted.lacks(sent);
+            if lacks < lacked {
+                (lacked, since) = (lacks, Instant::now());
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        Ok(())
+    }
+}
+
+impl Desk {
+    fn answer(&self, request: &Request<Bytes>) -> Result<StatusCode> {
+        let id = request.headers().get("webhook-id").context("no webhook-id")?.to_str()?;
+        let change = serde_json::from_slice(request.body()).context("not JSON")?;
+        let delivery = delivery(id, 0, &change)?.with_context(|| format!("of another room: {change}"))?;
+        let is_accepted = self.accepts(&delivery.room);
+        let (process, value) = (self.history.new_client(), Some(json!(delivery)));
+        let entry = Entry {
+            key: Some(delivery.room.clone()),
+            ..Entry::default()
+        };
+        self.history
+            .record(process, Kind::Invoke, HOOK, Entry { value, ..entry.clone() });
+        if !is_accepted {
+            self.history.record(process, Kind::Fail, HOOK, entry);
+            return Ok(StatusCode::INTERNAL_SERVER_ERROR);
+        }
+        self.history.record(process, Kind::Ok, HOOK, entry);
+        self.accepted.note(&delivery.room, delivery.seq);
+        Ok(StatusCode::NO_CONTENT)
+    }
+
+    fn accepts(&self, room: &str) -> bool {
+        let (dice, refusals) = &mut *self.dice.lock().expect("no holder of this lock panics");
+        let left = refusals.entry(room.to_owned()).or_default();
+        let accepts = *left == 0;
+        *left = if accepts {
+            dice.random_range(0..=REFUSALS_MAX)
+        } else {
+            *left - 1
+        };
+        accepts
+    }
+}

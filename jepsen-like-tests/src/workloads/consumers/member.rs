@@ -1,0 +1,176 @@
+//! A member of the group. It dies by forgetting its batch, or by closing its connection while it waits for one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use rand::RngExt;
+use serde_json::json;
+
+use super::{Reached, delivery};
+use crate::checker::consumers::{ACK, DELIVER, Delivery, NACK, PROCESS};
+use crate::history::{Entry, Kind};
+use crate::http::{Answer, Call};
+use crate::workloads::Stage;
+use crate::workloads::asking::{ATTEMPT, Client, Reply};
+
+pub(super) const GROUP: &str = "workers";
+pub(super) const PATH: &str = "/v1/consumers/workers";
+const VISIBILITY_MS: u64 = 1000;
+/// The most that a group allows: no change becomes a dead letter.
+const ATTEMPTS_MAX: u64 = 1000;
+const BATCH_MAX: u64 = 1000;
+/// One request in `SMALL_ONE_IN` asks for at most so many, which cuts a room's changes in two.
+const SMALL_BATCH_MAX: u64 = 3;
+const SMALL_ONE_IN: u32 = 4;
+const WAIT: Duration = Duration::from_millis(500);
+const THINK: Duration = Duration::from_millis(150);
+/// Of so many batches, one is not finished: the member dies or gives the rest back.
+const UNFINISHED_ONE_IN: u32 = 8;
+/// Of so many requests for a batch, one is dropped within `DROPPED_WITHIN`.
+const DROPPED_ONE_IN: u32 = 50;
+const DROPPED_WITHIN: Duration = Duration::from_millis(20);
+
+pub(super) fn make_group() -> Call {
+    let settings = json!({ "events": ["message"], "visibility_ms": VISIBILITY_MS, "attempts_max": ATTEMPTS_MAX });
+    Call::put(PATH, &settings)
+}
+
+pub(super) struct Member {
+    client: Client,
+    processed: Arc<Reached>,
+}
+
+/// A delivery's id, and its message unless that is of another workload.
+type Item = (String, Option<Delivery>);
+
+impl Member {
+    pub(super) fn new(stage: &Arc<Stage>, number: u64, processed: Arc<Reached>) -> Self {
+        let client = Client::new(stage, "member", number);
+        Self { client, processed }
+    }
+
+    pub(super) async fn work(mut self) -> Result<()> {
+        while !self.client.is_stopping() {
+            let dice = &mut self.client.dice;
+            let max = match dice.random_ratio(1, SMALL_ONE_IN) {
+                true => dice.random_range(1..=SMALL_BATCH_MAX),
+                false => BATCH_MAX,
+            };
+            let lives = match dice.random_ratio(1, DROPPED_ONE_IN) {
+                true => DROPPED_WITHIN.mul_f64(dice.random_range(0.0..1.0)),
+                false => Duration::MAX,
+            };
+            let batch = self.next(max, lives).await?;
+            if self.client.dice.random_ratio(1, UNFINISHED_ONE_IN) {
+                self.break_off(&batch).await?;
+            } else {
+                self.process(&batch);
+                self.reply(ACK, "ack", &batch).await?;
+            }
+            self.client.pause(THINK).await;
+        }
+        Ok(())
+    }
+
+    /// Takes a batch and does not die. Returns whether there was one.
+    pub(super) async fn finish_batch(&mut self) -> Result<bool> {
+        let batch = self.next(BATCH_MAX, Duration::MAX).await?;
+        self.process(&batch);
+        self.reply(ACK, "ack", &batch).await?;
+        Ok(!batch.is_empty())
+    }
+
+    async fn break_off(&mut self, batch: &[Item]) -> Result<()> {
+        let processed = self.client.dice.random_range(0..=batch.len());
+        let acknowledged = self.client.dice.random_range(0..=processed);
+        self.process(&batch[..processed]);
+        self.reply(ACK, "ack", &batch[..acknowledged]).await?;
+        if self.client.dice.random_ratio(1, 3) {
+            self.reply(NACK, "nack", &batch[acknowledged..]).await?;
+        }
+        Ok(())
+    }
+
+    /// Empty also if no answer came, or the member did not live to see it.
+    async fn next(&mut self, max: u64, lives: Duration) -> Result<Vec<Item>> {
+        let node = self.client.node();
+        let (entry, value) = (Entry::of(GROUP, node), Some(json!(VISIBILITY_MS)));
+        self.client
+            .record(Kind::Invoke, DELIVER, Entry { value, ..entry.clone() });
+        let wanted = json!({ "max": max, "wait_ms": WAIT.as_millis() as u64 });
+        let asking = self
+            .client
+            .settle(node, Call::post(format!("{PATH}/next"), &wanted), WAIT, ATTEMPT);
+        let reply = tokio::time::timeout(lives, asking).await;
+        match reply.unwrap_or_else(|_| Ok(Reply::Unknown("the member died".to_owned())))? {
+            Reply::Decided(answer) => {
+                let batch = items(&answer).with_context(|| format!("next is answered with {answer}"))?;
+                ensure!(batch.len() as u64 <= max, "more than {max} deliveries: {answer}");
+                let value = Some(json!(own(&batch)));
+                self.client.record(Kind::Ok, DELIVER, Entry { value, ..entry });
+                Ok(batch)
+            }
+            reply => {
+                self.client.record_failure(DELIVER, GROUP, reply);
+                Ok(Vec::new())
+            }
+        }
+    }
+
+    fn process(&mut self, batch: &[Item]) {
+        let deliveries = own(batch);
+        if deliveries.is_empty() {
+            return;
+        }
+        let entry = Entry {
+            key: Some(GROUP.to_owned()),
+            ..Entry::default()
+        };
+        let value = Some(json!(deliveries));
+        self.client
+            .record(Kind::Invoke, PROCESS, Entry { value, ..entry.clone() });
+        self.client.record(Kind::Ok, PROCESS, entry);
+        for delivery in deliveries {
+            self.processed.note(&delivery.room, delivery.seq);
+        }
+    }
+
+    /// Asks once: the group must deliver again what it has not heard of.
+    async fn reply(&mut self, f: &str, verb: &str, batch: &[Item]) -> Result<()> {
+        if batch.is_empty() {
+            return Ok(());
+        }
+        let node = self.client.node();
+        let own_ids: Vec<&String> = own(batch).iter().map(|delivery| &delivery.id).collect();
+        let (entry, value) = (Entry::of(GROUP, node), Some(json!(own_ids)));
+        self.client.record(Kind::Invoke, f, Entry { value, ..entry.clone() });
+        let ids: Vec<&String> = batch.iter().map(|(id, _)| id).collect();
+        let call = Call::post(format!("{PATH}/{verb}"), &json!({ "ids": ids }));
+        match self.client.ask(node, call).await? {
+            Reply::Decided(answer) => {
+                answer.expect_status(204).context(verb.to_owned())?;
+                self.client.record(Kind::Ok, f, entry);
+            }
+            reply => self.client.record_failure(f, GROUP, reply),
+        }
+        Ok(())
+    }
+}
+
+fn items(answer: &Answer) -> Result<Vec<Item>> {
+    let json = answer.json()?;
+    ensure!(json["lost"].is_null(), "the group has lost changes");
+    let mut batch = Vec::new();
+    for change in json["deliveries"].as_array().context("no deliveries")? {
+        ensure!(change["event"] == "message", "the group did not ask for {change}");
+        let id = change["id"].as_str().context("no id")?;
+        let attempt = change["attempt"].as_u64().context("no attempt")?;
+        batch.push((id.to_owned(), delivery(id, attempt, change)?));
+    }
+    Ok(batch)
+}
+
+fn own(batch: &[Item]) -> Vec<&Delivery> {
+    batch.iter().filter_map(|(_, delivery)| delivery.as_ref()).collect()
+}

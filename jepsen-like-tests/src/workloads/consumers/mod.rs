@@ -1,0 +1,179 @@
+//! Consumers: messages go to a group whose members die at work, and to hooks whose receiver fails half the time.
+//!
+//! The group has the messages of all rooms, also those of other workloads, which its members acknowledge and leave out of
+//! the history. Each room has a hook of its own, because a hook that backs off would never keep up with those other rooms.
+
+mod hooks;
+mod member;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail};
+use async_trait::async_trait;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use rand::RngExt;
+use serde_json::{Value, json};
+
+use self::hooks::Hooks;
+use self::member::{GROUP, Member, PATH};
+use super::asking::{ATTEMPT, Client, Reply, WELL, any_node, seq_of, well};
+use super::{Stage, Workload};
+use crate::checker::Checker;
+use crate::checker::consumers::{Consumers as ConsumerChecker, Counters, DRAIN, Delivery, SEND};
+use crate::history::{Entry, Kind};
+use crate::http::Call;
+use crate::workload::messages;
+
+const ROOMS: [&str; 6] = ["queue-0", "queue-1", "queue-2", "queue-3", "queue-4", "queue-5"];
+const SENDERS: u64 = 3;
+const MEMBERS: u64 = 3;
+/// Messages come in bursts, so that members get batches.
+const BURST_MAX: u64 = 5;
+/// About two messages a second for each room. A hook that backs off half the time delivers about six.
+const THINK: Duration = Duration::from_millis(1500);
+
+#[derive(Debug, Default)]
+pub struct Consumers {
+    sent: Arc<Reached>,
+    processed: Arc<Reached>,
+    hooks: OnceLock<Hooks>,
+}
+
+/// The highest seq of each room. It only tells the drain when to stop.
+#[derive(Debug, Default)]
+struct Reached(Mutex<BTreeMap<String, u64>>);
+
+impl Reached {
+    fn note(&self, room: &str, seq: u64) {
+        let mut rooms = self.0.lock().expect("no holder of this lock panics");
+        let highest = rooms.entry(room.to_owned()).or_default();
+        *highest = seq.max(*highest);
+    }
+
+    fn of(&self, room: &str) -> u64 {
+        let rooms = self.0.lock().expect("no holder of this lock panics");
+        rooms.get(room).copied().unwrap_or_default()
+    }
+
+    /// How many messages it is behind.
+    fn lacks(&self, goal: &Self) -> u64 {
+        ROOMS
+            .iter()
+            .map(|room| goal.of(room).saturating_sub(self.of(room)))
+            .sum()
+    }
+}
+
+#[async_trait]
+impl Workload for Consumers {
+    fn name(&self) -> &'static str {
+        "consumers"
+    }
+
+    fn about(&self) -> &'static str {
+        "three members of a group that die at work, and hooks whose receiver fails half the time"
+    }
+
+    fn receives(&self) -> bool {
+        true
+    }
+
+    async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
+        let node = any_node(stage)?;
+        for room in ROOMS {
+            stage.cluster.create_room(node, room).await?;
+        }
+        // A new cluster takes groups when its version has risen.
+        well(stage, node, member::make_group(), 200).await?;
+        let hooks = Hooks::make(stage).await?;
+        self.hooks.set(hooks).ok().context("it was prepared before")
+    }
+
+    fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
+        let sender = |number| send_bursts(Client::new(stage, "producer", number), self.sent.clone()).boxed();
+        let member = |number| Member::new(stage, number, self.processed.clone()).work().boxed();
+        (0..SENDERS).map(sender).chain((0..MEMBERS).map(member)).collect()
+    }
+
+    /// Goes on while something comes. The checker names what is missing then.
+    async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
+        let mut last = Member::new(stage, MEMBERS, self.processed.clone());
+        let mut came = Instant::now();
+        while self.processed.lacks(&self.sent) > 0 && came.elapsed() < WELL {
+            if last.finish_batch().await? {
+                came = Instant::now();
+            }
+        }
+        let hooks = self.hooks.get().context("it was not prepared")?;
+        hooks.wait_for(&self.sent).await?;
+
+        let (mut client, node) = (Client::new(stage, "consumer-end", 0), any_node(stage)?);
+        let entry = Entry::of(GROUP, node);
+        client.record(Kind::Invoke, DRAIN, entry.clone());
+        let answer = well(stage, node, Call::get(PATH), 200).await?;
+        let counters: Counters =
+            serde_json::from_slice(&answer.body).with_context(|| format!("not a group: {answer}"))?;
+        let value = Some(json!(counters));
+        client.record(Kind::Ok, DRAIN, Entry { value, ..entry });
+        Ok(())
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(ConsumerChecker)]
+    }
+}
+
+async fn send_bursts(mut client: Client, sent: Arc<Reached>) -> Result<()> {
+    while !client.is_stopping() {
+        let room = *client.pick(&ROOMS);
+        for _ in 0..client.dice.random_range(1..=BURST_MAX) {
+            let (node, text) = (client.node(), client.fresh());
+            let (entry, value) = (Entry::of(room, node), Some(json!(text)));
+            client.record(Kind::Invoke, SEND, Entry { value, ..entry.clone() });
+            let call = Call::post(messages(room), &json!({ "text": text }));
+            match client.settle(node, call, Duration::ZERO, ATTEMPT).await? {
+                Reply::Decided(answer) if answer.status == 201 => {
+                    let seq = seq_of(&answer)?;
+                    client.record(
+                        Kind::Ok,
+                        SEND,
+                        Entry {
+                            seq: Some(seq),
+                            ..entry
+                        },
+                    );
+                    sent.note(room, seq);
+                }
+                Reply::Decided(answer) => bail!("a message to a public room is answered with {answer}"),
+                reply => {
+                    client.record_failure(SEND, room, reply);
+                    break;
+                }
+            }
+        }
+        client.pause(THINK).await;
+    }
+    Ok(())
+}
+
+/// The message that a change tells of. None: it is of another workload's room.
+fn delivery(id: &str, attempt: u64, change: &Value) -> Result<Option<Delivery>> {
+    let missing = |what| format!("a message without {what}: {change}");
+    let room = change["room"].as_str().with_context(|| missing("room"))?;
+    if !ROOMS.contains(&room) {
+        return Ok(None);
+    }
+    Ok(Some(Delivery {
+        id: id.to_owned(),
+        attempt,
+        room: room.to_owned(),
+        seq: change["data"]["seq"].as_u64().with_context(|| missing("seq"))?,
+        text: change["data"]["text"]
+            .as_str()
+            .with_context(|| missing("text"))?
+            .to_owned(),
+    }))
+}

@@ -1,0 +1,152 @@
+//! Through three failovers an instance that dies is gone from every node within its ttl and a second, and one that lives stays.
+
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use futures::future::{join_all, try_join_all};
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::{Answer, Call};
+use quorate_torture::wait::{Patience, eventually};
+use serde_json::{Value, json};
+
+use crate::{CLUSTER_VERSION, SOON};
+
+const SERVICE: &str = "/v1/services/orders";
+const LIVING_TTL: Duration = Duration::from_secs(2);
+const DYING_TTL: Duration = Duration::from_millis(500);
+const LATE_MAX: Duration = Duration::from_secs(1);
+/// The store counts whole milliseconds.
+const ROUNDING: Duration = Duration::from_millis(2);
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_dead_go_in_time_and_the_living_stay_through_three_failovers() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    let living = cluster.expect(1, heartbeat("living", LIVING_TTL), 200).await.unwrap();
+    let failovers = async {
+        for round in 0..3 {
+            fail_over(&cluster, round).await?;
+        }
+        anyhow::Ok(())
+    };
+    tokio::select! {
+        done = Box::pin(failovers) => done.unwrap(),
+        never = live(&cluster) => match never {},
+        Err(error) = watch(&cluster, &living) => panic!("{error:#}"),
+    }
+    // The watcher passes over nodes that do not answer.
+    for node in cluster.ids() {
+        let seen = cluster.expect(node, Call::get(SERVICE), 200).await.unwrap();
+        assert_eq!(seen.json().unwrap()["instances"], json!([living.json().unwrap()]));
+    }
+}
+
+/// One instance dies with the leader, and one when all nodes are back.
+async fn fail_over(cluster: &Cluster, round: u64) -> Result<()> {
+    let old = cluster.leader().await?;
+    let dead = Dead::after_last_heartbeat(cluster, old, format!("with-leader-{round}")).await?;
+    cluster.kill(old).await?;
+    cluster.leader_after(old).await?;
+    // The store's time stands still while there is no leader.
+    let led = Instant::now();
+    cluster.restart(old)?;
+    dead.goes(cluster, &cluster.others(old), led).await?;
+
+    cluster.wait_all_ready().await?;
+    let dead = Dead::after_last_heartbeat(cluster, old, format!("alone-{round}")).await?;
+    dead.goes(cluster, &cluster.ids(), dead.answered).await
+}
+
+struct Dead {
+    name: String,
+    asked: Instant,
+    answered: Instant,
+    position: String,
+}
+
+impl Dead {
+    async fn after_last_heartbeat(cluster: &Cluster, node: u64, name: String) -> Result<Self> {
+        let asked = Instant::now();
+        let beat = async || cluster.expect(node, heartbeat(&name, DYING_TTL), 200).await;
+        let position = eventually("a heartbeat is taken", SOON, beat).await?.position()?;
+        Ok(Self {
+            name,
+            asked,
+            answered: Instant::now(),
+            position,
+        })
+    }
+
+    /// Each of the nodes stops showing it after its ttl, and at most a second later, counted from `since`.
+    async fn goes(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
+        let goes_from = async |node: u64| {
+            let (name, patience) = (&self.name, Patience::new("the dead instance goes", SOON));
+            loop {
+                let asked = since.elapsed();
+                let answer = cluster.expect(node, local(&self.position), 200).await?;
+                if find(&answer, name)?.is_none() {
+                    let lived = self.asked.elapsed();
+                    ensure!(
+                        lived + ROUNDING >= DYING_TTL,
+                        "{name} is gone from node {node} after {lived:?}"
+                    );
+                    return Ok(lived);
+                }
+                ensure!(
+                    asked <= DYING_TTL + LATE_MAX,
+                    "node {node} shows {name} after {asked:?}"
+                );
+                patience.again(answer).await?;
+            }
+        };
+        let lived = try_join_all(nodes.iter().copied().map(goes_from)).await?;
+        println!("{}, with a ttl of {DYING_TTL:?}, is gone after {lived:.0?}", self.name);
+        Ok(())
+    }
+}
+
+/// A heartbeat every third of the ttl, sent to all nodes so that a dead one does not delay it.
+async fn live(cluster: &Cluster) -> Infallible {
+    let third = LIVING_TTL / 3;
+    let mut beats = tokio::time::interval(third);
+    loop {
+        beats.tick().await;
+        let beat = |node| cluster.send(node, heartbeat("living", LIVING_TTL).timeout(third));
+        join_all(cluster.ids().into_iter().map(beat)).await;
+    }
+}
+
+/// Ends only with an error. An instance that was removed between two looks would come back with another rev.
+async fn watch(cluster: &Cluster, registered: &Answer) -> Result<()> {
+    let (instance, position) = (registered.json()?, registered.position()?);
+    loop {
+        for node in cluster.ids() {
+            if let Ok(answer) = cluster.expect(node, local(&position), 200).await {
+                let shown = find(&answer, "living")?;
+                ensure!(
+                    shown.as_ref() == Some(&instance),
+                    "node {node} does not show {instance}: {answer}"
+                );
+            }
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+fn heartbeat(instance: &str, ttl: Duration) -> Call {
+    let body = json!({ "address": "orders.example:8080", "ttl_ms": ttl.as_millis() as u64 });
+    Call::put(format!("{SERVICE}/{instance}"), &body)
+}
+
+/// What the node itself has, from this position on.
+fn local(position: &str) -> Call {
+    Call::get(format!("{SERVICE}?level=local")).min_position(position)
+}
+
+fn find(answer: &Answer, name: &str) -> Result<Option<Value>> {
+    let service = answer.json()?;
+    let instances = service["instances"].as_array().context("a service without instances")?;
+    Ok(instances.iter().find(|instance| instance["instance"] == name).cloned())
+}

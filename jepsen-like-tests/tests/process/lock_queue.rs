@@ -1,0 +1,180 @@
+//! 200 wait for one lock, shared and exclusive, and the leader dies halfway: each is served once, in order.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::{Answer, Call};
+use quorate_torture::wait::Patience;
+use quorate_torture::workload::{messages, whole_room};
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use reqwest::Method;
+use serde_json::{Value, json};
+use tokio::sync::Barrier;
+use tokio::task::JoinSet;
+
+use crate::{CLUSTER_VERSION, SOON};
+
+const LOCK: &str = "/v1/locks/door";
+const WAITERS: usize = 200;
+/// Of the wait and of the lock: neither ends by itself.
+const LONG: Duration = Duration::from_secs(90);
+
+struct Waiter {
+    cluster: Arc<Cluster>,
+    place: usize,
+    node: u64,
+    is_shared: bool,
+    /// Those who follow one another as sharers meet here while they hold the lock.
+    together: Arc<Barrier>,
+    /// This node dies while the waiter gives the lock back.
+    kills: Option<u64>,
+}
+
+#[derive(Debug)]
+struct Hold {
+    place: usize,
+    token: u64,
+    granted: Instant,
+    /// Before the release was sent.
+    released: Instant,
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_failover() {
+    let cluster = Arc::new(Cluster::options().start().await.unwrap());
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.create_room(1, "served").await.unwrap();
+    let leader = cluster.leader().await.unwrap();
+    // Waiters at a node that dies lose their place, so all wait at the others.
+    let others = cluster.others(leader);
+    let first = cluster.expect(leader, acquire("first", false), 200).await.unwrap();
+
+    let mut dice = ChaCha8Rng::seed_from_u64(1);
+    let shared: Vec<bool> = (0..WAITERS).map(|_| dice.random_bool(0.6)).collect();
+    let (mut waiters, mut turn_of) = (JoinSet::new(), Vec::new());
+    for (turn, modes) in shared.chunk_by(|one, next| *one && *next).enumerate() {
+        let together = Arc::new(Barrier::new(modes.len()));
+        for is_shared in modes {
+            let place = turn_of.len();
+            turn_of.push(turn);
+            let waiter = Waiter {
+                cluster: cluster.clone(),
+                place,
+                node: others[place % others.len()],
+                is_shared: *is_shared,
+                together: together.clone(),
+                kills: (place == WAITERS / 2).then_some(leader),
+            };
+            waiters.spawn(Box::pin(waiter.take_turn()));
+            // Without a pause between looks: there are 200 of these waits.
+            let begun = Instant::now();
+            while look(&cluster, leader).await["waiters"] != place + 1 {
+                assert!(
+                    begun.elapsed() < SOON,
+                    "{place} does not wait: {:?}",
+                    waiters.try_join_next()
+                );
+            }
+        }
+    }
+    settle(&cluster, leader, release(token_of(&first).unwrap()), 204)
+        .await
+        .unwrap();
+    let mut holds = Vec::new();
+    while let Some(hold) = tokio::time::timeout(SOON, waiters.join_next())
+        .await
+        .expect("the queue moves")
+    {
+        holds.push(hold.unwrap().unwrap());
+    }
+    assert!(!cluster.node(leader).process().runs());
+
+    holds.sort_by_key(|hold| hold.place);
+    for (place, hold) in holds.iter().enumerate() {
+        for earlier in &holds[..place] {
+            let is_apart = turn_of[earlier.place] == turn_of[place] || earlier.released <= hold.granted;
+            assert!(earlier.token < hold.token && is_apart, "{hold:?} after {earlier:?}");
+        }
+    }
+    let lock = look(&cluster, others[0]).await;
+    assert_eq!((&lock["holders"], &lock["waiters"]), (&json!([]), &json!(0)), "{lock}");
+    assert_eq!(lock["last_token"], holds[WAITERS - 1].token, "nobody was served again");
+    // The store's own order, by the writes that the lock guarded.
+    let now = cluster.expect(others[0], Call::get(LOCK), 200).await.unwrap();
+    let written = whole_room(&cluster, others[0], "served", &now.position().unwrap())
+        .await
+        .unwrap();
+    let turns: Vec<usize> = written
+        .iter()
+        .map(|(_, text)| turn_of[text.parse::<usize>().unwrap()])
+        .collect();
+    assert_eq!(turns, turn_of);
+}
+
+impl Waiter {
+    async fn take_turn(self) -> Result<Hold> {
+        let (cluster, node, place) = (&self.cluster, self.node, self.place);
+        let name = format!("waiter-{place}");
+        let token = token_of(&settle(cluster, node, acquire(&name, self.is_shared), 200).await?)?;
+        let granted = Instant::now();
+        let write = Call::post(messages("served"), &json!({ "text": place.to_string() }));
+        let write = write.header("If-Lock", format!("door;token={token}"));
+        settle(cluster, node, write.key(&format!("write-{place}")), 201).await?;
+        self.together.wait().await;
+        let released = Instant::now();
+        let kill = async {
+            match self.kills {
+                Some(leader) => cluster.kill(leader).await,
+                None => Ok(()),
+            }
+        };
+        tokio::try_join!(settle(cluster, node, release(token), 204), kill)?;
+        Ok(Hold {
+            place,
+            token,
+            granted,
+            released,
+        })
+    }
+}
+
+fn acquire(owner: &str, is_shared: bool) -> Call {
+    let (mode, ms) = (if is_shared { "shared" } else { "exclusive" }, LONG.as_millis() as u64);
+    let wanted = json!({ "owner": owner, "mode": mode, "ttl_ms": ms, "wait_ms": ms });
+    Call::put(LOCK, &wanted).key(owner).timeout(Duration::from_secs(60))
+}
+
+fn release(token: u64) -> Call {
+    Call::new(Method::DELETE, format!("{LOCK}?token={token}")).key(&format!("release-{token}"))
+}
+
+fn token_of(answer: &Answer) -> Result<u64> {
+    answer.json()?["token"]
+        .as_u64()
+        .with_context(|| format!("no token: {answer}"))
+}
+
+async fn look(cluster: &Cluster, node: u64) -> Value {
+    cluster
+        .expect(node, Call::get(LOCK), 200)
+        .await
+        .unwrap()
+        .json()
+        .unwrap()
+}
+
+/// Repeats a call that has a key while there is no leader.
+async fn settle(cluster: &Cluster, node: u64, call: Call, status: u16) -> Result<Answer> {
+    let patience = Patience::new("the request is decided", SOON);
+    loop {
+        let answer = cluster.send(node, call.clone()).await?;
+        if !matches!(answer.status, 503 | 504) {
+            ensure!(answer.status == status, "{} {}: {answer}", call.method, call.path);
+            return Ok(answer);
+        }
+        patience.again(answer).await?;
+    }
+}
