@@ -82,17 +82,17 @@ impl Rules for TakeDeliveries {
         }
         let failed = window.expire(now_ms, row.attempts_max);
         dead::bury(context, row.id, &mut window, failed)?;
-        let mut deliveries = window.leased(row.id, self.taker);
-        if deliveries.is_empty() {
+        let until_ms = now_ms.saturating_add(row.visibility_ms);
+        if !window.prolong(self.taker, until_ms) {
             let max = self.max as usize;
             if fill(&context.read(), &row, &mut window, (max, TAKE_LOOKS_MAX), now_ms)?.is_none() {
                 let (from, to) = (window.cursor, Start::Oldest.position(&context.read(), &context.system)?);
                 (window.cursor, window.lost) = (to, Some((Lost { from, to }, self.taker)));
                 fill(&context.read(), &row, &mut window, (max, TAKE_LOOKS_MAX), now_ms)?;
             }
-            window.lease(max, self.taker, now_ms, now_ms.saturating_add(row.visibility_ms));
-            deliveries = window.leased(row.id, self.taker);
+            window.lease(max, self.taker, now_ms, until_ms);
         }
+        let deliveries = window.leased(row.id, self.taker);
         let lost = lost_of(&window, self.taker);
         if window != before {
             context.put_unseen(at::Window { queue: row.id }, &window);

@@ -13,7 +13,8 @@ use crate::changes::Item;
 use crate::ids::{Position, Revision, RoomId};
 use crate::journal::order;
 
-/// The queue reads no further in the feed while so many are pending. The window is one row, of about 100 kB then.
+/// The queue reads no further in the feed while so many are pending. The window is one row, of about 100 kB then,
+/// besides the reasons of failures.
 pub const PENDING_MAX: usize = 4096;
 /// What a hook remembers of its successes. The oldest is forgotten.
 const DELIVERED_MAX: usize = 100;
@@ -220,6 +221,17 @@ impl WindowRow {
             }
             left -= run;
         }
+    }
+
+    /// Gives the leases of a taker a new end: the taker asks again because it never got the answer. False: it has none.
+    pub(super) fn prolong(&mut self, taker: u128, until_ms: u64) -> bool {
+        let mut has_any = false;
+        for lease in self.lanes.values_mut().filter_map(|lane| lane.lease.as_mut()) {
+            if lease.taker == taker {
+                (lease.until_ms, has_any) = (until_ms, true);
+            }
+        }
+        has_any
     }
 
     /// What is out with a taker, in the order of the feed.
