@@ -49,7 +49,7 @@ pub(super) fn routes(table: Table) -> Table {
                 .about("For admins and services, and for an owner with `room`. It resumes a paused hook, and keeps its secret.")
                 .json::<wire::PutHook>()
                 .moving_entity::<wire::HookWithSecret>()
-                .errors(&[Code::NotAMember, Code::Banned, Code::Conflict]),
+                .errors(&[Code::Conflict]),
             put,
         )
         .add(

@@ -1,5 +1,7 @@
 //! Consumer groups as their members see them.
 
+use std::sync::atomic::Ordering;
+
 use futures::future::join_all;
 use quorate_api::replica::ReplicaError;
 use quorate_state_machine::{Command, Revision, TrimJournal};
@@ -83,7 +85,11 @@ async fn of_members_that_wait_one_proposes_a_take() {
     let (got, ()) = tokio::join!(in_time(members), async {
         until_waiting(&node, 5).await;
         node.replica.reads.lock().unwrap().clear();
+        // Members that looked side by side would all find the change.
+        node.replica.hold_answers(true);
         node.say("hall", &["one"]).await;
+        until(async || node.replica.answers_waiting.load(Ordering::Relaxed) > 0).await;
+        node.replica.hold_answers(false);
         // Each member has looked again, and one has read the content.
         until(async || node.replica.reads.lock().unwrap().len() >= 6).await;
         node.replica.shutting_down.cancel();

@@ -107,6 +107,16 @@ async fn until_acked(node: &Node, hook: &str, acked: u64) {
     .await;
 }
 
+async fn say_in_new_rooms(node: &Node, rooms: usize) {
+    for n in 0..rooms {
+        let room = format!("room-{n}");
+        node.post("/v1/rooms", json!({"room": room, "kind": "public"}))
+            .await
+            .expect(201);
+        node.say(&room, &["x"]).await;
+    }
+}
+
 async fn deliveries(node: &Node, state: &str) -> Value {
     node.get(&format!("{HOOK}/deliveries?state={state}")).await.json()["deliveries"].take()
 }
@@ -184,16 +194,26 @@ async fn a_hook_has_32_requests_in_flight_and_leaves_room_for_others() {
     let (node, slow) = start(|_, _| HANG).await;
     let fast = Receiver::start(|_, _| 200).await;
     put(&node, "/v1/hooks/fast", fast.settings("/")).await;
-    for n in 0..40 {
-        let room = format!("room-{n}");
-        node.post("/v1/rooms", json!({"room": room, "kind": "public"}))
-            .await
-            .expect(201);
-        node.say(&room, &["x"]).await;
-    }
+    say_in_new_rooms(&node, 40).await;
     slow.wait_for(32).await;
     until_acked(&node, "/v1/hooks/fast", 40).await;
     assert_eq!(slow.all().len(), 32);
+}
+
+#[tokio::test]
+async fn after_ten_failures_one_request_at_a_time_goes_out() {
+    let (node, receiver) = start(|_, earlier| if earlier < 10 { 500 } else { HANG }).await;
+    say_in_new_rooms(&node, 10).await;
+    until(async || each(&deliveries(&node, "pending").await, "/reason") == ["the receiver answered 500"; 10]).await;
+    node.replica.advance(1000);
+    receiver.wait_for(11).await;
+    // Another hook delivers meanwhile, so the nine other rooms have had their chance.
+    let other = Receiver::start(|_, _| 200).await;
+    put(&node, "/v1/hooks/other", other.settings("/")).await;
+    node.say("hall", &["x"]).await;
+    until_acked(&node, "/v1/hooks/other", 1).await;
+    assert_eq!(node.get(HOOK).await.json()["redelivered"], 10);
+    assert_eq!(receiver.all().len(), 11);
 }
 
 #[tokio::test]
