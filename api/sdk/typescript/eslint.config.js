@@ -2,7 +2,10 @@ import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 /** What Node has, beside the language. */
-const known = "process console fetch setTimeout clearTimeout Buffer URL Blob File Response AbortController".split(" ");
+const known =
+  "process console fetch setTimeout clearTimeout Buffer URL Blob File Headers Response AbortController AbortSignal".split(
+    " ",
+  );
 
 export default tseslint.config(
   { ignores: ["dist/", "src/schema.ts"] },

@@ -1151,7 +1151,7 @@ var Transport = class {
       return { chunks: response.body.getReader(), close: close2, lost };
     });
   }
-  async #perform(request, { deadlineMs, attemptMs }, signal, take) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0 }, signal, take) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -1175,10 +1175,11 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
-      const budgetMs = Math.min(attemptMs + GRACE_MS, leftMs);
+      const budgetMs = Math.min(attemptMs + GRACE_MS + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(Math.min(attemptMs + GRACE_MS, leftMs));
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, signal, take, () => {
+      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
@@ -1204,7 +1205,7 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, budgetMs, signal, take, moved) {
+  async #attempt(node, request, budgetMs, nodeMs, signal, take, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -1223,7 +1224,7 @@ var Transport = class {
       const url = node.url + request.path;
       const attempt2 = {
         method: request.method,
-        headers: { ...request.headers, "request-timeout-ms": String(nodeTimeMs(budgetMs)) },
+        headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
         cache: "no-store",
         credentials: "omit",
@@ -1427,7 +1428,8 @@ var Quorate = class extends Store {
   }
   async #call(method, path, [input = {}]) {
     const request = this.#request(method, path, input, void 0);
-    const times = { ...this.#times, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs };
+    const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
+    const times = { ...this.#times, waitMs, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs + waitMs };
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return text === "" ? void 0 : JSON.parse(text);
   }
@@ -1448,7 +1450,7 @@ var Quorate = class extends Store {
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
-    } else if (!WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {

@@ -665,8 +665,8 @@ function randomId() {
 
 // ../sdk/typescript/src/search.ts
 async function search(quorate, q, options) {
-  const { before, after, signal, ...rest } = options;
-  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
+  const { before, after, signal, ...rest2 } = options;
+  return quorate.get("/v1/search", { query: { ...rest2, q, before: timeOf(before), after: timeOf(after) }, signal });
 }
 function timeOf(time) {
   return time instanceof Date ? time.toISOString() : time;
@@ -713,7 +713,7 @@ var Transport = class {
       return { chunks: response.body.getReader(), close, lost };
     });
   }
-  async #perform(request, { deadlineMs, attemptMs }, signal, take) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0 }, signal, take) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -737,10 +737,11 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
-      const budgetMs = Math.min(attemptMs + GRACE_MS, leftMs);
+      const budgetMs = Math.min(attemptMs + GRACE_MS + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(Math.min(attemptMs + GRACE_MS, leftMs));
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, signal, take, () => {
+      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
@@ -766,7 +767,7 @@ var Transport = class {
       }
     }
   }
-  async #attempt(node, request, budgetMs, signal, take, moved) {
+  async #attempt(node, request, budgetMs, nodeMs, signal, take, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -785,7 +786,7 @@ var Transport = class {
       const url = node.url + request.path;
       const attempt = {
         method: request.method,
-        headers: { ...request.headers, "request-timeout-ms": String(nodeTimeMs(budgetMs)) },
+        headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
         cache: "no-store",
         credentials: "omit",
@@ -989,7 +990,8 @@ var Quorate = class extends Store {
   }
   async #call(method, path, [input = {}]) {
     const request = this.#request(method, path, input, void 0);
-    const times = { ...this.#times, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs };
+    const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
+    const times = { ...this.#times, waitMs, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs + waitMs };
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return text === "" ? void 0 : JSON.parse(text);
   }
@@ -1010,7 +1012,7 @@ var Quorate = class extends Store {
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
-    } else if (!WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {
@@ -1310,11 +1312,11 @@ var Outbox = class {
     this.#set(this.#messages.map((one) => one.client_id === clientId ? change(one) : one));
   }
   #remove(clientId, only) {
-    const rest = this.#messages.filter(
+    const rest2 = this.#messages.filter(
       (one) => one.client_id !== clientId || only !== void 0 && one.state !== only
     );
-    if (rest.length < this.#messages.length) {
-      this.#set(rest);
+    if (rest2.length < this.#messages.length) {
+      this.#set(rest2);
     }
   }
   #set(messages) {
@@ -1326,8 +1328,8 @@ function hasFoundNoNode(message) {
   return message.state === "failed" && !isRefusal(message.error);
 }
 function again(message) {
-  const { error: _, ...rest } = message;
-  return { ...rest, state: "pending" };
+  const { error: _, ...rest2 } = message;
+  return { ...rest2, state: "pending" };
 }
 function bodyOf(message) {
   const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
@@ -1366,10 +1368,10 @@ var Receipts = class {
     }
   }
   /** Nobody ever reads back, so the order does not matter. */
-  take({ user, delivered, read }) {
+  take({ user, delivered, read: read2 }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
-    if (delivered > before.delivered || read > before.read) {
-      const reading = { delivered: Math.max(delivered, before.delivered), read: Math.max(read, before.read) };
+    if (delivered > before.delivered || read2 > before.read) {
+      const reading = { delivered: Math.max(delivered, before.delivered), read: Math.max(read2, before.read) };
       this.#all = new Map(this.#all).set(user, reading);
       this.#changed();
     }
@@ -1399,9 +1401,9 @@ var Receipts = class {
     this.#isTelling = true;
     try {
       while (this.#told < this.#toTell) {
-        const read = this.#toTell;
-        await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read } });
-        this.#told = read;
+        const read2 = this.#toTell;
+        await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read: read2 } });
+        this.#told = read2;
       }
     } catch (error) {
       if (isRefusal(error)) {
@@ -1434,8 +1436,8 @@ function withMessage(summary, message, me) {
   };
 }
 function withRead(summary, event) {
-  const { read, unread, mentions, last_seq, muted } = event;
-  return last_seq < summary.last_seq ? summary : { ...summary, read, unread, mentions, last_seq, muted };
+  const { read: read2, unread, mentions, last_seq, muted } = event;
+  return last_seq < summary.last_seq ? summary : { ...summary, read: read2, unread, mentions, last_seq, muted };
 }
 function withRoom(summary, event) {
   if ("deleted" in event) {
@@ -2326,15 +2328,15 @@ var Chat = class extends Store {
     super();
     const { roomsMax = 1e3, loadedRoomsMax = 20, messagesMax = 1e3 } = options;
     const quorate = new Quorate(options);
-    const changes = this.#changes;
+    const changes2 = this.#changes;
     const me = () => this.#me;
     const changed = () => {
-      changes.add(this);
+      changes2.add(this);
     };
     this.quorate = quorate;
     this.#roomsMax = roomsMax;
     this.#people = new People(quorate, changed);
-    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed });
+    this.#rooms = new Rooms({ quorate, changes: changes2, roomsMax, loadedRoomsMax, messagesMax, me, changed });
   }
   get status() {
     return this.#status;
@@ -2618,8 +2620,926 @@ var Chat = class extends Store {
     }
   }
 };
+
+// ../sdk/typescript/src/bus/breaker.ts
+var CircuitOpenError = class extends Error {
+  name = "CircuitOpenError";
+  retryAfterMs;
+  /** @internal */
+  constructor(retryAfterMs, cause) {
+    super(`the circuit is open for ${retryAfterMs} ms more`, { cause });
+    this.retryAfterMs = retryAfterMs;
+  }
+};
+var CircuitBreaker = class {
+  #options;
+  #failures = 0;
+  #cause;
+  /** Undefined: the circuit is closed. */
+  #openUntil;
+  /** Grows when the circuit opens or closes. A call that began before that says nothing about the present. */
+  #period = 0;
+  constructor(options = {}) {
+    const {
+      failuresMax = 5,
+      openMs = 5e3,
+      isFailure = (error) => !isRefusal(error),
+      now = () => performance.now()
+    } = options;
+    if (!(failuresMax >= 1 && openMs >= 0)) {
+      throw new RangeError("failuresMax is at least 1, and openMs at least 0");
+    }
+    this.#options = { failuresMax, openMs, isFailure, now };
+  }
+  /** `half-open`: the next call is a trial. */
+  get state() {
+    if (this.#openUntil === void 0) {
+      return "closed";
+    }
+    return this.#options.now() < this.#openUntil ? "open" : "half-open";
+  }
+  /** Makes the call, or throws `CircuitOpenError`. */
+  async run(call) {
+    const { now, openMs, isFailure } = this.#options;
+    if (this.#openUntil !== void 0) {
+      const leftMs = this.#openUntil - now();
+      if (leftMs > 0) {
+        throw new CircuitOpenError(Math.ceil(leftMs), this.#cause);
+      }
+      this.#openUntil = now() + openMs;
+    }
+    const period = this.#period;
+    try {
+      const result = await call();
+      this.#succeeded(period);
+      return result;
+    } catch (error) {
+      if (!(error instanceof Error && error.name === "AbortError")) {
+        if (isFailure(error)) {
+          this.#failed(period, error);
+        } else {
+          this.#succeeded(period);
+        }
+      }
+      throw error;
+    }
+  }
+  #succeeded(period) {
+    if (period === this.#period) {
+      this.#period += this.#openUntil === void 0 ? 0 : 1;
+      this.#openUntil = void 0;
+      this.#failures = 0;
+    }
+  }
+  #failed(period, error) {
+    const { failuresMax, now, openMs } = this.#options;
+    if (period === this.#period && (this.#failures += 1) >= failuresMax) {
+      this.#period += 1;
+      this.#openUntil = now() + openMs;
+      this.#cause = error;
+    }
+  }
+};
+
+// ../sdk/typescript/src/bus/patience.ts
+var POLL_MS = 1e4;
+function isPassing(error) {
+  return error instanceof QuorateError && error.retryable;
+}
+async function patiently(call, signal, onError) {
+  for (let failures = 0; ; failures += 1) {
+    try {
+      return await call();
+    } catch (error) {
+      if (signal?.aborted) {
+        return void 0;
+      }
+      if (!isPassing(error)) {
+        throw error;
+      }
+      onError?.(error);
+    }
+    await rest(pauseAfter(failures, Math.random()), signal);
+  }
+}
+async function rest(ms, signal) {
+  await sleep(Math.max(ms, 0), signal).catch(() => void 0);
+}
+async function* entries(read2, entriesOf) {
+  let cursor;
+  do {
+    const page = await read2({ cursor, limit: 500 });
+    yield* entriesOf(page);
+    cursor = page.next_cursor;
+  } while (cursor !== void 0);
+}
+function logError(error) {
+  console.error(error);
+}
+
+// ../sdk/typescript/src/bus/changes.ts
+async function* changes(quorate, options) {
+  const { room, events, signal } = options;
+  let { position = "now" } = options;
+  for (; ; ) {
+    const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
+    const page = await patiently(() => quorate.get("/v1/changes", { query, signal }), signal);
+    if (!page) {
+      return;
+    }
+    for (const change of page.changes) {
+      if (signal?.aborted) {
+        return;
+      }
+      yield change;
+    }
+    position = page.position;
+  }
+}
+
+// ../sdk/typescript/src/bus/heartbeat.ts
+var TTL_MS = 1e4;
+var BEAT_MS_MAX = 1e4;
+var PAUSE_MIN_MS2 = 10;
+function beatOptions(ttlMs) {
+  return { deadlineMs: Math.min(Math.ceil(ttlMs / 3), BEAT_MS_MAX), withoutKey: true };
+}
+var Heartbeat = class {
+  #stopping = new AbortController();
+  #ended;
+  /** `sentAt`: when the last beat was sent, by `performance.now()`. */
+  constructor(ttlMs, sentAt, beat, failed) {
+    const { signal } = this.#stopping;
+    const run = async () => {
+      for (let nextAt = sentAt + ttlMs / 3; ; ) {
+        await rest(nextAt - performance.now(), signal);
+        if (signal.aborted) {
+          return;
+        }
+        const began = performance.now();
+        nextAt = began + ttlMs / 3;
+        try {
+          await beat(beatOptions(ttlMs));
+        } catch (error) {
+          failed(error);
+          nextAt = isPassing(error) ? began + PAUSE_MIN_MS2 : nextAt;
+        }
+      }
+    };
+    this.#ended = run();
+  }
+  /** Resolves when no beat is on its way. One that arrived after a removal would undo it. */
+  stop() {
+    this.#stopping.abort();
+    return this.#ended;
+  }
+};
+
+// ../sdk/typescript/src/bus/guard.ts
+var MARGIN = 0.1;
+function ifLock(name, token) {
+  return { "if-lock": `${encodeURIComponent(name)};token=${token}` };
+}
+function lockLost(detail) {
+  return new QuorateError({ code: "lock_lost", status: 412, detail, retryable: false });
+}
+var Guard = class {
+  /** The fencing token: each later grant has a larger one. */
+  token;
+  /** `If-Lock`: a write with these headers is refused once the grant is over. */
+  headers;
+  /** Aborts with `lock_lost` before somebody else can get the grant by expiry, when a renewal is refused, and on release. */
+  signal;
+  #grant;
+  #over = new AbortController();
+  #heartbeat;
+  #certainUntil = 0;
+  #timer;
+  #released;
+  /** @internal */
+  constructor(grant) {
+    this.#grant = grant;
+    this.token = grant.token;
+    this.headers = ifLock(grant.name, grant.token);
+    this.signal = this.#over.signal;
+    this.#extend(grant.sentAt + grant.ttlMs);
+    const renew = async (options) => {
+      const sentAt = performance.now();
+      if (this.isHeld) {
+        this.#extend(sentAt + await grant.renew(options));
+      }
+    };
+    this.#heartbeat = new Heartbeat(grant.ttlMs, grant.sentAt, renew, (error) => {
+      if (!isPassing(error)) {
+        this.#end(
+          hasCode(error, "lock_lost") ? error : lockLost(`"${grant.name}" cannot be renewed: ${String(error)}`)
+        );
+      }
+    });
+  }
+  /** Looks at the clock, so it is also right after code that kept timers from running. */
+  get isHeld() {
+    if (performance.now() >= this.#certainUntil) {
+      this.#expire();
+    }
+    return !this.signal.aborted;
+  }
+  /** Gives the grant back. It is no error if it was lost. If no node answers, this throws, and the ttl ends the grant. */
+  release(options = {}) {
+    this.#released ??= this.#release(options);
+    return this.#released;
+  }
+  async #release(options) {
+    this.#end(lockLost(`"${this.#grant.name}" was released`));
+    await this.#heartbeat.stop();
+    try {
+      await this.#grant.release(options);
+    } catch (error) {
+      if (!hasCode(error, "lock_lost") && !hasCode(error, "not_found")) {
+        throw error;
+      }
+    }
+  }
+  #extend(until) {
+    if (!this.signal.aborted) {
+      this.#certainUntil = until - this.#grant.ttlMs * MARGIN;
+      clearTimeout(this.#timer);
+      this.#timer = setTimeout(
+        () => {
+          this.#expire();
+        },
+        Math.max(this.#certainUntil - performance.now(), 0)
+      );
+    }
+  }
+  #expire() {
+    this.#end(lockLost(`"${this.#grant.name}" was not renewed in time, and may be lost`));
+  }
+  #end(reason) {
+    clearTimeout(this.#timer);
+    void this.#heartbeat.stop();
+    this.#over.abort(reason);
+  }
+};
+
+// ../sdk/typescript/src/bus/states.ts
+var SILENT_MS_MAX2 = 2e4;
+async function* states(quorate, path, event, signal = new AbortController().signal) {
+  for (let failures = 0; ; failures += 1) {
+    const stream = await patiently(() => quorate.openStream(path, signal), signal);
+    if (!stream) {
+      return;
+    }
+    try {
+      const [text, frames] = [new TextDecoder(), new SseDecoder()];
+      for (let chunk = await read(stream); chunk; chunk = await read(stream)) {
+        const newest = frames.push(text.decode(chunk, { stream: true })).findLast((frame) => frame.event === event);
+        if (newest) {
+          failures = 0;
+          yield JSON.parse(newest.data);
+        }
+      }
+    } finally {
+      stream.close();
+    }
+    if (signal.aborted) {
+      return;
+    }
+    stream.lost();
+    await rest(pauseAfter(failures + 5, Math.random()), signal);
+  }
+}
+async function read(stream) {
+  const timer = setTimeout(() => {
+    stream.close();
+  }, SILENT_MS_MAX2);
+  const chunk = await stream.chunks.read().catch(() => void 0);
+  clearTimeout(timer);
+  return chunk?.value;
+}
+
+// ../sdk/typescript/src/bus/elections.ts
+var CANDIDATE = "/v1/elections/{election}/candidates/{id}";
+async function campaign(quorate, election, options) {
+  const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
+  const path = { election, id };
+  const stand = (call) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
+  const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path });
+  signal?.throwIfAborted();
+  let hurry = new AbortController();
+  const wake = () => {
+    hurry.abort();
+  };
+  const watching = new AbortController();
+  const watch = async () => {
+    for await (const { leader } of watchElection(quorate, election, watching.signal)) {
+      if (leader?.id === id) {
+        wake();
+      }
+    }
+  };
+  let watched;
+  signal?.addEventListener("abort", wake);
+  try {
+    for (; ; ) {
+      hurry = new AbortController();
+      let sentAt = 0;
+      const state = await patiently(() => {
+        sentAt = performance.now();
+        return stand(beatOptions(ttlMs));
+      }, signal);
+      signal?.throwIfAborted();
+      if (state?.leader?.id === id) {
+        const { token } = state.leader;
+        const headers = ifLock(election, token);
+        const renew = async (call) => {
+          if ((await stand({ ...call, headers })).leader?.token !== token) {
+            throw lockLost(`"${election}" has another leader`);
+          }
+          return ttlMs;
+        };
+        const release = (call) => withdraw({ ...call, headers });
+        return new Guard({ name: election, token, ttlMs, sentAt, renew, release });
+      }
+      watched ??= watch().catch(() => void 0);
+      await rest(sentAt + ttlMs / 3 - performance.now(), hurry.signal);
+      signal?.throwIfAborted();
+    }
+  } catch (error) {
+    if (signal?.aborted) {
+      await withdraw(beatOptions(ttlMs)).catch(() => void 0);
+    }
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", wake);
+    watching.abort();
+  }
+}
+function watchElection(quorate, election, signal) {
+  return states(quorate, pathOf("/v1/elections/{election}/stream", { election }), "election", signal);
+}
+
+// ../sdk/typescript/src/bus/deadline.ts
+var HEADER_MS_MAX = 6e4;
+var TIMER_MS_MAX = 2147483647;
+var Deadline = class _Deadline {
+  #endsAt;
+  #signal;
+  constructor(ms) {
+    if (!(ms >= 0 && ms <= TIMER_MS_MAX)) {
+      throw new RangeError(`a deadline is 0 to ${TIMER_MS_MAX} ms away, not ${ms}`);
+    }
+    this.#endsAt = performance.now() + ms;
+  }
+  /** The deadline of a request that you serve: the value of its `Request-Timeout-Ms`, but no more than `maxMs`. */
+  static from(header2, maxMs) {
+    return new _Deadline(typeof header2 === "string" && /^\d+$/.test(header2) ? Math.min(Number(header2), maxMs) : maxMs);
+  }
+  get leftMs() {
+    return Math.max(Math.floor(this.#endsAt - performance.now()), 0);
+  }
+  /** For calls of this client. One that runs out of time says whether it may have been applied. */
+  get options() {
+    return { deadlineMs: this.leftMs };
+  }
+  /** For `fetch` and all else. Aborts with a `TimeoutError`. */
+  get signal() {
+    this.#signal ??= this.leftMs > 0 ? AbortSignal.timeout(this.leftMs) : AbortSignal.abort(new DOMException("the deadline has passed", "TimeoutError"));
+    return this.#signal;
+  }
+  /** Tells another service how much time is left. */
+  get headers() {
+    return { "request-timeout-ms": String(Math.min(Math.max(this.leftMs, 1), HEADER_MS_MAX)) };
+  }
+};
+
+// ../sdk/typescript/src/bus/consumer.ts
+var DELIVERIES_MAX = 1e3;
+var REASON_BYTES_MAX = 256;
+var DELAY_MS_MAX = 36e5;
+var Consumer = class {
+  #quorate;
+  #path;
+  #handler;
+  #options;
+  /** The last work of each room. A late handler may still run when its room is delivered again. */
+  #rooms = /* @__PURE__ */ new Map();
+  /** Deliveries that are taken and not yet settled. */
+  #held = 0;
+  #whenSettled;
+  /** The ids that the next `ack` carries. They are gathered while the one before it is on its way. */
+  #gathered = [];
+  #acknowledged = Promise.resolve();
+  constructor(quorate, group, handler, options) {
+    this.#quorate = quorate;
+    this.#path = { group };
+    this.#handler = handler;
+    this.#options = options;
+  }
+  async run() {
+    const { max = 100, signal } = this.#options;
+    if (!Number.isInteger(max) || max < 1 || max > DELIVERIES_MAX) {
+      throw new RangeError(`max: ${max} is not a whole number from 1 to ${DELIVERIES_MAX}`);
+    }
+    const path = this.#path;
+    const group = await patiently(
+      () => this.#quorate.get("/v1/consumers/{group}", { path, signal }),
+      signal,
+      this.#report
+    );
+    try {
+      while (group && !signal?.aborted) {
+        if (this.#held >= max) {
+          await new Promise((resolve) => this.#whenSettled = resolve);
+          continue;
+        }
+        const headers = { "idempotency-key": randomId() };
+        const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
+        const answer = await patiently(
+          () => this.#quorate.post("/v1/consumers/{group}/next", input),
+          signal,
+          this.#report
+        );
+        if (answer?.lost) {
+          this.#tellLost(answer.lost);
+        }
+        this.#begin(answer?.deliveries ?? [], new Deadline(group.visibility_ms));
+      }
+    } finally {
+      await Promise.all(this.#rooms.values());
+    }
+  }
+  #begin(deliveries, deadline) {
+    const byRoom = /* @__PURE__ */ new Map();
+    for (const delivery of deliveries) {
+      const room = delivery.event === "room_deleted" ? void 0 : delivery.room;
+      const ofRoom = byRoom.get(room) ?? [];
+      ofRoom.push(delivery);
+      byRoom.set(room, ofRoom);
+    }
+    this.#held += deliveries.length;
+    for (const [room, ofRoom] of byRoom) {
+      const work = (this.#rooms.get(room) ?? Promise.resolve()).then(() => this.#work(ofRoom, deadline)).catch(this.#report).finally(() => {
+        if (this.#rooms.get(room) === work) {
+          this.#rooms.delete(room);
+        }
+        this.#held -= ofRoom.length;
+        this.#whenSettled?.();
+      });
+      this.#rooms.set(room, work);
+    }
+  }
+  async #work(deliveries, deadline) {
+    for (const delivery of deliveries) {
+      if (deadline.leftMs === 0) {
+        break;
+      }
+      try {
+        await this.#handler(delivery, deadline);
+      } catch (error) {
+        this.#report(error, delivery);
+        await this.#acknowledged;
+        await this.#giveBack(delivery, error);
+        return;
+      }
+      this.#acknowledge(delivery.id);
+    }
+    await this.#acknowledged;
+  }
+  #acknowledge(id) {
+    if (this.#gathered.push(id) > 1) {
+      return;
+    }
+    this.#acknowledged = this.#acknowledged.then(async () => {
+      const body = { ids: this.#gathered.splice(0) };
+      await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
+    }).catch(this.#report);
+  }
+  /** Nodes take the later deliveries of its room back with it. */
+  async #giveBack(delivery, error) {
+    const delayMs = this.#options.delayMs?.(delivery, error) ?? Math.min(100 * 2 ** (delivery.attempt - 1), 6e4);
+    const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
+    const body = { ids: [delivery.id], delay_ms, reason: reasonOf(error) };
+    await this.#quorate.post("/v1/consumers/{group}/nack", { path: this.#path, body, withoutKey: true });
+  }
+  #tellLost(lost) {
+    const { onLost } = this.#options;
+    if (onLost) {
+      guarded(() => {
+        onLost(lost);
+      });
+    } else {
+      const detail = `the group "${this.#path.group}" has lost the changes from ${lost.from} to ${lost.to}`;
+      this.#report(new QuorateError({ code: "position_expired", status: 410, detail, retryable: false }));
+    }
+  }
+  #report = (error, delivery) => {
+    guarded(() => {
+      (this.#options.onError ?? logError)(error, delivery);
+    });
+  };
+};
+function reasonOf(error) {
+  const line = (error instanceof Error ? error.message : String(error)).replace(/\p{Cc}+/gu, " ").trim();
+  const bytes = new Uint8Array(REASON_BYTES_MAX);
+  const { written } = new TextEncoder().encodeInto(line, bytes);
+  return new TextDecoder().decode(bytes.subarray(0, written)) || void 0;
+}
+
+// ../sdk/typescript/src/bus/group.ts
+var Group = class {
+  #quorate;
+  #path;
+  /** @internal */
+  constructor(quorate, group) {
+    this.#quorate = quorate;
+    this.#path = { group };
+  }
+  /** Makes the group, or replaces its settings. `position` moves it, so leave that out where members start. */
+  set(settings = {}, options = {}) {
+    return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });
+  }
+  get(options = {}) {
+    return this.#quorate.get("/v1/consumers/{group}", { ...options, path: this.#path });
+  }
+  async delete(options = {}) {
+    await this.#quorate.delete("/v1/consumers/{group}", { ...options, path: this.#path });
+  }
+  /**
+   * Works as a member. Rooms are handled side by side, and the changes of each room one after the other. Resolves when
+   * the signal has aborted and all that was taken is handled. Throws when nodes refuse, as for a deleted group.
+   */
+  consume(handler, options = {}) {
+    return new Consumer(this.#quorate, this.#path.group, handler, options).run();
+  }
+  /** The changes that failed too often. */
+  dead(options = {}) {
+    return entries(
+      (query) => this.#quorate.get("/v1/consumers/{group}/dead", { ...options, path: this.#path, query }),
+      ({ dead }) => dead
+    );
+  }
+  /** Delivers dead letters again: those at these positions, or the oldest. */
+  requeue(positions, options = {}) {
+    const input = { ...options, path: this.#path, body: { positions } };
+    return this.#quorate.post("/v1/consumers/{group}/dead/requeue", input);
+  }
+};
+
+// ../sdk/typescript/src/bus/hook.ts
+var Hook = class {
+  #quorate;
+  #path;
+  /** @internal */
+  constructor(quorate, hook) {
+    this.#quorate = quorate;
+    this.#path = { hook };
+  }
+  /** Makes the hook, or replaces its settings and resumes it. Only this answer has the `secret`. */
+  set(settings, options = {}) {
+    return this.#quorate.put("/v1/hooks/{hook}", { ...options, path: this.#path, body: settings });
+  }
+  get(options = {}) {
+    return this.#quorate.get("/v1/hooks/{hook}", { ...options, path: this.#path });
+  }
+  async delete(options = {}) {
+    await this.#quorate.delete("/v1/hooks/{hook}", { ...options, path: this.#path });
+  }
+  deliveries(state, options = {}) {
+    return entries(
+      (page) => this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page, state } }),
+      ({ deliveries }) => deliveries
+    );
+  }
+  /** Sends a failed or delivered change again. */
+  async retry(id, options = {}) {
+    await this.#quorate.post("/v1/hooks/{hook}/deliveries/{id}/retry", { ...options, path: { ...this.#path, id } });
+  }
+};
+
+// ../sdk/typescript/src/bus/locks.ts
+var WAIT_MS_MAX = 36e5;
+var ASK_AGAIN_MS = 100;
+var RENEWALS_MAX = 3;
+async function acquire(quorate, lock, options) {
+  const { owner = "javascript", ttlMs = TTL_MS, waitMs = 0, mode, data, signal } = options;
+  const path = { lock };
+  const endsAt = performance.now() + waitMs;
+  const leftMs = () => Math.min(Math.max(Math.ceil(endsAt - performance.now()), 0), WAIT_MS_MAX);
+  const take = async () => {
+    let sentAt = performance.now();
+    const body = { owner, ttl_ms: ttlMs, wait_ms: leftMs(), mode, data };
+    const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path, body, signal });
+    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(asLost)).expires_in_ms;
+    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(asLost);
+    sentAt -= ttlMs - expires_in_ms;
+    try {
+      for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX; renewals += 1) {
+        sentAt = performance.now();
+        sentAt -= ttlMs - await renew({ signal, withoutKey: true });
+      }
+    } catch (error) {
+      await release(beatOptions(ttlMs)).catch(() => void 0);
+      throw error;
+    }
+    return new Guard({ name: lock, token, ttlMs, sentAt, renew, release });
+  };
+  for (; ; ) {
+    try {
+      return await take();
+    } catch (error) {
+      const isOverEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
+      if (!isOverEarly || leftMs() < ASK_AGAIN_MS) {
+        throw error;
+      }
+    }
+    await sleep(ASK_AGAIN_MS, signal);
+  }
+}
+function asLost(error) {
+  throw hasCode(error, "forbidden") ? lockLost(error.message) : error;
+}
+function watchLock(quorate, lock, signal) {
+  return states(quorate, pathOf("/v1/locks/{lock}/stream", { lock }), "lock", signal);
+}
+
+// ../sdk/typescript/src/bus/txn.ts
+function operation(method, path, input) {
+  const { path: names, query, body } = input;
+  return { method: method.toUpperCase(), path: pathOf(path, names, query), body };
+}
+
+// ../sdk/typescript/src/bus/records.ts
+var RECORD = "/v1/records/{collection}/{key}";
+var UPDATE_MS_MAX = 3e4;
+var Records = class {
+  #quorate;
+  #collection;
+  /** @internal */
+  constructor(quorate, collection) {
+    this.#quorate = quorate;
+    this.#collection = collection;
+  }
+  /** Undefined: there is none. */
+  async get(key, options = {}) {
+    try {
+      return await this.#quorate.get(RECORD, { ...options, path: this.#path(key) });
+    } catch (error) {
+      if (hasCode(error, "not_found")) {
+        return void 0;
+      }
+      throw error;
+    }
+  }
+  async put(key, value, options = {}) {
+    const input = { ...guardedBy(options), path: this.#path(key), body: { value, ttl_ms: options.ttlMs } };
+    return await this.#quorate.put(RECORD, input);
+  }
+  async delete(key, options = {}) {
+    await this.#quorate.delete(RECORD, { ...guardedBy(options), path: this.#path(key) });
+  }
+  /** Reads, changes and writes, and begins again if somebody else wrote in between. So `change` may be called often. */
+  async update(key, change, options = {}) {
+    const { signal, deadlineMs = UPDATE_MS_MAX } = options;
+    const deadline = new Deadline(deadlineMs);
+    for (let conflicts = 0; ; conflicts += 1) {
+      const before = await this.get(key, { signal, ...deadline.options });
+      const value = await change(before?.value);
+      try {
+        return await this.put(key, value, { ...options, ...deadline.options, rev: before?.rev ?? null });
+      } catch (error) {
+        const pauseMs = pauseAfter(conflicts, Math.random());
+        if (!hasCode(error, "precondition_failed") || pauseMs >= deadline.leftMs) {
+          throw error;
+        }
+        await sleep(pauseMs, signal);
+      }
+    }
+  }
+  /** By key. Each page of up to 500 is one consistent state. */
+  list({ prefix, ...options } = {}) {
+    const path = { collection: this.#collection };
+    return entries(
+      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
+      ({ records }) => records
+    );
+  }
+  /** For a transaction: the record is still as `get` gave it. With `undefined`: there is none. */
+  unchanged(key, record) {
+    const path = pathOf(RECORD, this.#path(key));
+    return record ? { path, rev: record.rev } : { path, absent: true };
+  }
+  /** For a transaction. */
+  toPut(key, value, { ttlMs } = {}) {
+    return operation("put", RECORD, { path: this.#path(key), body: { value, ttl_ms: ttlMs } });
+  }
+  /** For a transaction. */
+  toDelete(key) {
+    return operation("delete", RECORD, { path: this.#path(key) });
+  }
+  #path(key) {
+    return { collection: this.#collection, key };
+  }
+};
+function guardedBy({ rev, signal, deadlineMs, headers }) {
+  const condition = rev === null ? { "if-none-match": "*" } : { "if-match": `"${rev ?? ""}"` };
+  return { signal, deadlineMs, headers: rev === void 0 ? headers : { ...headers, ...condition } };
+}
+
+// ../sdk/typescript/src/bus/services.ts
+var INSTANCE = "/v1/services/{service}/{instance}";
+var Registration = class _Registration {
+  #quorate;
+  #path;
+  #heartbeat;
+  #body;
+  /** Requests go one at a time, so that an older state does not overtake a newer one. */
+  #last = Promise.resolve();
+  #isClosed = false;
+  /** @internal */
+  static async begin(quorate, path, state, options) {
+    const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
+    const sentAt = performance.now();
+    await quorate.put(INSTANCE, { path, body, withoutKey: true });
+    return new _Registration(quorate, path, body, sentAt, options);
+  }
+  constructor(quorate, path, body, sentAt, { onError = logError }) {
+    this.#quorate = quorate;
+    this.#path = path;
+    this.#body = body;
+    const failed = (error) => {
+      guarded(() => {
+        onError(error);
+      });
+    };
+    this.#heartbeat = new Heartbeat(body.ttl_ms, sentAt, (options) => this.#send({}, options), failed);
+  }
+  /** Changes `health`, `address` or `attributes`. If this throws, heartbeats keep the former state. */
+  async update(change, options = {}) {
+    if (this.#isClosed) {
+      throw new TypeError("the registration is closed");
+    }
+    await this.#send(change, { ...options, withoutKey: true });
+  }
+  /** Removes the instance. If no node answers, this throws, and the ttl removes it. */
+  async close(options = {}) {
+    this.#isClosed = true;
+    await this.#heartbeat.stop();
+    await this.#last;
+    try {
+      await this.#quorate.delete(INSTANCE, { ...options, path: this.#path });
+    } catch (error) {
+      if (!hasCode(error, "not_found")) {
+        throw error;
+      }
+    }
+  }
+  #send(change, options) {
+    const sent = this.#last.then(async () => {
+      const body = { ...this.#body, ...change };
+      await this.#quorate.put(INSTANCE, { ...options, path: this.#path, body });
+      this.#body = body;
+    });
+    this.#last = sent.catch(() => void 0);
+    return sent;
+  }
+};
+async function* watchService(quorate, service, signal) {
+  let position;
+  let shown;
+  for (; ; ) {
+    const query = { healthy: "true", position, wait_ms: position === void 0 ? 0 : POLL_MS };
+    const answer = await patiently(
+      () => quorate.get("/v1/services/{service}", { path: { service }, query, signal }),
+      signal
+    );
+    if (!answer) {
+      return;
+    }
+    position = answer.position;
+    const text = JSON.stringify(answer.instances);
+    if (text !== shown) {
+      shown = text;
+      yield answer.instances;
+    }
+  }
+}
+
+// ../sdk/typescript/src/bus/bus.ts
+var Bus = class {
+  /** For all other calls. */
+  quorate;
+  constructor(quorate) {
+    this.quorate = quorate instanceof Quorate ? quorate : new Quorate(quorate);
+  }
+  /** Every change after a position, in order. Throws `position_expired` if they are no longer kept. */
+  changes(options = {}) {
+    return changes(this.quorate, options);
+  }
+  group(name) {
+    return new Group(this.quorate, name);
+  }
+  hook(name) {
+    return new Hook(this.quorate, name);
+  }
+  /** Takes the lock and keeps it until `release()`. Throws `lock_held` when the wait is over. */
+  lock(name, options = {}) {
+    return acquire(this.quorate, name, options);
+  }
+  /** The lock now and after each change. States in between may be left out. */
+  watchLock(name, { signal } = {}) {
+    return watchLock(this.quorate, name, signal);
+  }
+  /** Stands as a candidate, and resolves when it leads. It leads until `release()`. */
+  campaign(election, options = {}) {
+    return campaign(this.quorate, election, options);
+  }
+  /** The election now and after each change. States in between may be left out. */
+  watchElection(election, { signal } = {}) {
+    return watchElection(this.quorate, election, signal);
+  }
+  /** Announces an instance, and sends its heartbeats until `close()`. */
+  register(service, instance, state, options = {}) {
+    return Registration.begin(this.quorate, { service, instance }, state, options);
+  }
+  /** The healthy instances. */
+  async discover(service, options = {}) {
+    const input = { ...options, path: { service }, query: { healthy: "true" } };
+    return (await this.quorate.get("/v1/services/{service}", input)).instances;
+  }
+  /** The healthy instances now and after each change. */
+  watchService(service, { signal } = {}) {
+    return watchService(this.quorate, service, signal);
+  }
+  /** `T` is what you keep in the collection. Nothing checks it at run time. */
+  records(collection) {
+    return new Records(this.quorate, collection);
+  }
+  /** Applies `then` if all conditions hold, otherwise `else`: all of its operations or none. */
+  txn(transaction, options = {}) {
+    return this.quorate.post("/v1/txn", { ...options, body: transaction });
+  }
+};
+
+// ../sdk/typescript/src/bus/webhook.ts
+var SIGNATURES_MAX = 8;
+var WebhookError = class extends Error {
+  name = "WebhookError";
+};
+async function verifyWebhook(secret, headers, body, { toleranceMs = 3e5 } = {}) {
+  const secretBytes = fromBase64(secret.replace(/^whsec_/, ""));
+  if (!secretBytes?.length) {
+    throw new TypeError("secret: expected whsec_ and base64, as the hook gave it");
+  }
+  const id = header(headers, "webhook-id");
+  const timestamp = header(headers, "webhook-timestamp");
+  if (!/^\d+$/.test(timestamp) || !(Math.abs(Date.now() - Number(timestamp) * 1e3) <= toleranceMs)) {
+    throw new WebhookError("webhook-timestamp is not the present time");
+  }
+  const content = bytesOf(body);
+  const signed = await new Blob([`${id}.${timestamp}.`, content]).arrayBuffer();
+  const key = await crypto.subtle.importKey("raw", secretBytes, { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
+  const signatures = header(headers, "webhook-signature").split(" ").filter((one) => one.startsWith("v1,"));
+  for (const text of signatures.slice(0, SIGNATURES_MAX)) {
+    const signature = fromBase64(text.slice("v1,".length));
+    if (signature && await crypto.subtle.verify("HMAC", key, signature, signed)) {
+      return { ...JSON.parse(new TextDecoder().decode(content)), id };
+    }
+  }
+  throw new WebhookError("webhook-signature does not match");
+}
+function header(headers, name) {
+  const value = typeof headers.get === "function" ? headers.get(name) : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1];
+  if (typeof value !== "string" || value === "") {
+    throw new WebhookError(`the header ${name} is missing`);
+  }
+  return value;
+}
+function bytesOf(body) {
+  if (typeof body === "string") {
+    return new TextEncoder().encode(body);
+  }
+  if (body instanceof Uint8Array || body instanceof ArrayBuffer) {
+    return new Uint8Array(body.slice(0));
+  }
+  throw new TypeError("body: expected the text or bytes of the request, not parsed JSON");
+}
+function fromBase64(text) {
+  try {
+    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  } catch {
+    return void 0;
+  }
+}
 export {
+  Bus,
   Chat,
+  CircuitBreaker,
+  CircuitOpenError,
+  Deadline,
   Quorate,
-  QuorateError
+  QuorateError,
+  WebhookError,
+  operation,
+  verifyWebhook
 };

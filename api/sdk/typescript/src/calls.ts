@@ -4,8 +4,8 @@ import type { paths } from "./schema.js";
 
 export type Method = "get" | "put" | "post" | "patch" | "delete";
 
-/** These answer without an end: `Chat` follows the feed. */
-type Endless = "/v1/stream" | "/v1/rooms/{room}/stream" | "/v1/ws";
+/** These answer without an end: `Chat` and `Bus` follow them. */
+type Endless = `${string}/stream` | "/v1/ws";
 
 /** The routes that have the method, as docs/API.md writes them. */
 export type Path<M extends Method> = {
@@ -28,12 +28,17 @@ type Field<Name extends string, T> = [T] extends [never]
     : Record<Name, T>;
 
 export interface CallOptions {
-  signal?: AbortSignal;
-  /** Bounds the call with all its attempts. */
+  signal?: AbortSignal | undefined;
+  /** Bounds the call with all its attempts. Default: the client's, plus the call's `wait_ms`. */
   deadlineMs?: number;
   /** For example `If-Match`, or an `Idempotency-Key` of your own. */
   headers?: Record<string, string>;
+  /** @internal Repeating the write changes nothing, so it gets no `Idempotency-Key`. */
+  withoutKey?: boolean;
 }
+
+/** The JSON that a route takes. */
+export type BodyOf<M extends Method, P extends Path<M>> = Body<Operation<M, P>>;
 
 export type Input<M extends Method, P extends Path<M>> = Field<"path", Parameters<Operation<M, P>, "path">>
   & Field<"query", Parameters<Operation<M, P>, "query">>

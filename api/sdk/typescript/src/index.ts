@@ -1,3 +1,4 @@
+export type { CallOptions } from "./calls.js";
 export { Chat, type ChatOptions, type ChatStatus } from "./chat.js";
 export { type ErrorCode, QuorateError } from "./error.js";
 export type { FeedEvents } from "./events.js";
@@ -11,3 +12,4 @@ export type { components, paths } from "./schema.js";
 export type { SearchOptions, SearchPage, SearchResult } from "./search.js";
 export type { Thread } from "./thread.js";
 export type * from "./types.js";
+export * from "./bus/index.js";

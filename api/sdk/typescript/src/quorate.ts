@@ -202,7 +202,8 @@ export class Quorate extends Store {
     [input = {}]: readonly [AnyInput?],
   ): Promise<Answer<M, P>> {
     const request = this.#request(method, path, input, undefined);
-    const times = { ...this.#times, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs };
+    const { wait_ms: waitMs = 0 } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
+    const times = { ...this.#times, waitMs, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs + waitMs };
     // All attempts have the same key.
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return (text === "" ? undefined : JSON.parse(text)) as Answer<M, P>;
@@ -227,7 +228,7 @@ export class Quorate extends Store {
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
-    } else if (!WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {

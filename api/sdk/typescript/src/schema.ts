@@ -41,6 +41,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/changes": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Read every change of the store, in order
+         * @description For admins and services. Ask again with the `position` of the answer, at once if it says `more`.
+         */
+        get: operations["listChanges"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/cluster": {
         parameters: {
             query?: never;
@@ -155,6 +175,142 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/consumers": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the consumer groups */
+        get: operations["listGroups"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Read a group's settings and progress */
+        get: operations["getGroup"];
+        /**
+         * Make a group, or replace its settings
+         * @description For admins and services. `position` moves an existing group and drops what is pending.
+         */
+        put: operations["putGroup"];
+        post?: never;
+        /** Delete a group */
+        delete: operations["deleteGroup"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}/ack": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Acknowledge deliveries
+         * @description Safe to repeat. Deliveries that are no longer out are ignored.
+         */
+        post: operations["ack"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}/dead": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List what failed too often */
+        get: operations["listDeadLetters"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}/dead/requeue": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Deliver dead letters again
+         * @description Without `positions`, the oldest 1,000, as far as the group has room for them.
+         */
+        post: operations["requeue"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}/nack": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Give deliveries back
+         * @description Safe to repeat. The later deliveries of their rooms go back too.
+         */
+        post: operations["nack"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/consumers/{group}/next": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Take the next changes of a group
+         * @description A repetition with the same `Idempotency-Key` gets the same deliveries while they are out.
+         */
+        post: operations["nextDeliveries"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/direct/{user}": {
         parameters: {
             query?: never;
@@ -168,6 +324,64 @@ export interface paths {
          * @description It is made if there is none: 201.
          */
         put: operations["openDirect"];
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/elections/{election}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Show who leads, and who is next */
+        get: operations["getElection"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/elections/{election}/candidates/{id}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Become a candidate, or stay one
+         * @description The candidate that came first leads. Repeat the request every third of `ttl_ms`. A write with `If-Lock: ELECTION;token=N` is applied only while that token leads.
+         */
+        put: operations["putCandidate"];
+        post?: never;
+        /** Withdraw a candidate */
+        delete: operations["deleteCandidate"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/elections/{election}/stream": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Follow an election
+         * @description Server-Sent Events: the present state at once, and again after each change. States in between may be left out. A comment every 10 s says that the last event is still true.
+         */
+        get: operations["streamElection"];
+        put?: never;
         post?: never;
         delete?: never;
         options?: never;
@@ -235,6 +449,82 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/hooks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the hooks that the caller may manage */
+        get: operations["listHooks"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/hooks/{hook}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Read a hook's settings and progress */
+        get: operations["getHook"];
+        /**
+         * Have changes posted to a URL
+         * @description For admins and services, and for an owner with `room`. It resumes a paused hook, and keeps its secret.
+         */
+        put: operations["putHook"];
+        post?: never;
+        /** Delete a hook */
+        delete: operations["deleteHook"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/hooks/{hook}/deliveries": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List a hook's deliveries */
+        get: operations["listHookDeliveries"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/hooks/{hook}/deliveries/{id}/retry": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Send a change again
+         * @description A delivery that is still pending stops waiting for its next attempt.
+         */
+        post: operations["retryHookDelivery"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/locks": {
         parameters: {
             query?: never;
@@ -267,7 +557,7 @@ export interface paths {
          */
         put: operations["acquireLock"];
         post?: never;
-        /** Give a lock back */
+        /** Give a lock back, or break it */
         delete: operations["releaseLock"];
         options?: never;
         head?: never;
@@ -285,6 +575,26 @@ export interface paths {
         put?: never;
         /** Hold a lock for longer */
         post: operations["renewLock"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/locks/{lock}/stream": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Follow a lock
+         * @description Server-Sent Events: the present state at once, and again after each change. States in between may be left out. A comment every 10 s says that the last event is still true.
+         */
+        get: operations["streamLock"];
+        put?: never;
+        post?: never;
         delete?: never;
         options?: never;
         head?: never;
@@ -539,6 +849,48 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/records/{collection}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List a collection
+         * @description By key. A page is one consistent state.
+         */
+        get: operations["listRecords"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/records/{collection}/{key}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Read a record */
+        get: operations["getRecord"];
+        /**
+         * Make a record, or replace it
+         * @description For admins and services. Every write has a new revision, also one of the same value.
+         */
+        put: operations["putRecord"];
+        post?: never;
+        /** Delete a record */
+        delete: operations["deleteRecord"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/reports": {
         parameters: {
             query?: never;
@@ -652,6 +1004,44 @@ export interface paths {
         post?: never;
         /** Lift a ban */
         delete: operations["unban"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/incoming": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the incoming hooks of a room */
+        get: operations["listIncoming"];
+        put?: never;
+        /**
+         * Make a secret URL that posts to the room
+         * @description For owners, admins and services. The URL is shown only once. The same name again replaces it.
+         */
+        post: operations["createIncoming"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/rooms/{room}/incoming/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        post?: never;
+        /** Delete an incoming hook */
+        delete: operations["deleteIncoming"];
         options?: never;
         head?: never;
         patch?: never;
@@ -1111,6 +1501,64 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/services": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List the services */
+        get: operations["listServices"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/services/{service}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Find the instances of a service
+         * @description An unknown service has none. A heartbeat is no change.
+         */
+        get: operations["getService"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/services/{service}/{instance}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        /**
+         * Register an instance, or say that it lives
+         * @description For admins and services. Repeat the request every third of `ttl_ms`.
+         */
+        put: operations["putInstance"];
+        post?: never;
+        /** Remove an instance */
+        delete: operations["deleteInstance"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/sessions": {
         parameters: {
             query?: never;
@@ -1206,6 +1654,26 @@ export interface paths {
         get: operations["sync"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/txn": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Apply several writes, all or none
+         * @description For admins and services. If all conditions hold, `then` runs, otherwise `else`. An operation is one of those with `x-quorate-in-transactions`, without a password and without a wait. If one is refused, the answer is its error, and `detail` begins with its place, such as `then[0]`. Each operation of the longer branch counts as a request.
+         */
+        post: operations["transact"];
         delete?: never;
         options?: never;
         head?: never;
@@ -1390,6 +1858,9 @@ export interface paths {
 export type webhooks = Record<string, never>;
 export interface components {
     schemas: {
+        Acknowledge: {
+            ids: components["schemas"]["DeliveryId"][];
+        };
         /** @description Who wants a lock, for how long, and how long he waits for it. */
         AcquireLock: {
             /** @description Any JSON value but null, at most 4 KiB: what a holder says of himself. */
@@ -1418,6 +1889,12 @@ export interface components {
         };
         /** @description Any JSON. */
         AnyValue: unknown;
+        /**
+         * @description After so many failures a change becomes a dead letter.
+         * @default 10
+         * @example 10
+         */
+        AttemptsMax: number;
         /**
          * @description An object of the caller's own: at most 16 KiB as compact JSON (64 KiB for those of a message), 64 levels deep.
          * @example {
@@ -1499,6 +1976,28 @@ export interface components {
         BlockedList: {
             blocked: components["schemas"]["Blocked"][];
         };
+        /** @description One change of the store, with the present content of what changed. */
+        BusChange: {
+            data: unknown;
+            /** @description For example `message`. Later versions may add events. */
+            event: string;
+            /** @description The content no longer exists, and `data` is `{}`. */
+            gone?: boolean;
+            position: components["schemas"]["Position"];
+            /** @description Absent for changes outside rooms. */
+            room?: components["schemas"]["Name"];
+        };
+        /**
+         * @description Why, for people: 1 to 1024 bytes without control characters.
+         * @example the mail server is down
+         */
+        BusReason: string;
+        Candidate: {
+            data?: components["schemas"]["LockData"];
+            /** @description Counted from before the request was sent. */
+            expires_in_ms: number;
+            id: components["schemas"]["Name"];
+        };
         /** @description A change of the membership. */
         Change: {
             /** @description In words: what it waits for, how far it is, or why it failed. */
@@ -1508,8 +2007,23 @@ export interface components {
             replaces?: number;
             step: components["schemas"]["ChangeStep"];
         };
+        /**
+         * @description Events of changes.
+         * @example [
+         *       "message",
+         *       "record"
+         *     ]
+         */
+        ChangeEvents: ("message" | "edit" | "redact" | "reaction" | "pin" | "member" | "room" | "room_deleted" | "receipt" | "user" | "account" | "report" | "files" | "record" | "lock" | "election" | "service")[];
         /** @enum {string} */
         ChangeKind: "add" | "replace" | "remove";
+        ChangePage: {
+            changes: components["schemas"]["BusChange"][];
+            /** @description More has happened already. */
+            more: boolean;
+            /** @description The next request goes on from here. */
+            position: components["schemas"]["Position"];
+        };
         /** @enum {string} */
         ChangeStep: "contacting" | "catching_up" | "promoting" | "done" | "failed";
         /**
@@ -1565,6 +2079,55 @@ export interface components {
         DataList: {
             keys: components["schemas"]["DataKey"][];
         };
+        /** @description A change that has failed too often. */
+        DeadLetter: {
+            attempts: number;
+            data: unknown;
+            /** @description For example `message`. Later versions may add events. */
+            event: string;
+            /** @description The content no longer exists, and `data` is `{}`. */
+            gone?: boolean;
+            position: components["schemas"]["Position"];
+            /** @description Of the last failure. */
+            reason?: string;
+            /** @description Absent for changes outside rooms. */
+            room?: components["schemas"]["Name"];
+        };
+        DeadList: {
+            dead: components["schemas"]["DeadLetter"][];
+            next_cursor?: string;
+        };
+        Deliveries: {
+            /** @description In order within each room. */
+            deliveries: components["schemas"]["Delivery"][];
+            lost?: components["schemas"]["Lost"];
+        };
+        /**
+         * @description The most deliveries of one answer.
+         * @default 100
+         * @example 100
+         */
+        DeliveriesMax: number;
+        /** @description A change that one member has until it acknowledges it, gives it back, or its time is over. */
+        Delivery: {
+            /** @description From 1. */
+            attempt: number;
+            data: unknown;
+            /** @description For example `message`. Later versions may add events. */
+            event: string;
+            /** @description The content no longer exists, and `data` is `{}`. */
+            gone?: boolean;
+            /** @description New with each attempt. */
+            id: components["schemas"]["DeliveryId"];
+            position: components["schemas"]["Position"];
+            /** @description Absent for changes outside rooms. */
+            room?: components["schemas"]["Name"];
+        };
+        /**
+         * @description The `id` of a delivery.
+         * @example 12-1
+         */
+        DeliveryId: string;
         /**
          * Format: quorate-device
          * @description What a session is for: a label of 1 to 128 bytes without control characters.
@@ -1594,6 +2157,24 @@ export interface components {
             seq: number;
             /** @description The message's text when the event is delivered; absent if it was redacted since. */
             text?: string;
+        };
+        Election: {
+            /** @description In the order in which they came, so the leader is first. */
+            candidates: components["schemas"]["Candidate"][];
+            election: components["schemas"]["Name"];
+            /** @description Absent if there is no candidate. */
+            leader?: components["schemas"]["ElectionLeader"];
+            rev: components["schemas"]["Rev"];
+        };
+        /** @description The events of `GET /v1/elections/{election}/stream`. A property has the name of an event, and the schema of its `data`. */
+        ElectionEvents: {
+            election: components["schemas"]["Election"];
+        };
+        ElectionLeader: {
+            data?: components["schemas"]["LockData"];
+            id: components["schemas"]["Name"];
+            /** @description For `If-Lock`. Each new leader has a larger one. */
+            token: components["schemas"]["Token"];
         };
         /**
          * Format: quorate-email
@@ -1701,6 +2282,38 @@ export interface components {
          * @example 2026-01-31T12:00:00Z
          */
         GivenTime: string;
+        /** @description How far a group or a hook has come. */
+        Group: {
+            acked: number;
+            attempts_max: components["schemas"]["AttemptsMax"];
+            /** @description Revisions of the store after `position`. */
+            behind: number;
+            /** @description Dead letters that are kept. */
+            dead: number;
+            delivered: number;
+            /** @description Dead letters that were dropped because there were too many. */
+            dropped: number;
+            events?: string[];
+            group: components["schemas"]["Name"];
+            /** @description The last changes that were no longer kept when their turn came. */
+            lost?: components["schemas"]["Lost"];
+            pending: number;
+            /** @description All changes up to here are done. */
+            position: components["schemas"]["Position"];
+            redelivered: number;
+            rev: components["schemas"]["Rev"];
+            room?: components["schemas"]["Name"];
+            visibility_ms: components["schemas"]["Visibility"];
+        };
+        GroupList: {
+            consumers: components["schemas"]["Group"][];
+            next_cursor?: string;
+        };
+        /**
+         * @description Milliseconds after which a candidate or an instance is removed, unless it repeats the request.
+         * @example 10000
+         */
+        HeartbeatTtl: number;
         /** @description A lock that the caller holds. */
         HeldLock: {
             /** @description Counted from before the request was sent; 0: it may be lost already. */
@@ -1724,6 +2337,80 @@ export interface components {
             ping_interval_ms: number;
             term: number;
         };
+        /** @description How far a group or a hook has come. */
+        Hook: {
+            acked: number;
+            /** @description Revisions of the store after `position`. */
+            behind: number;
+            /** @description Dead letters that are kept. */
+            dead: number;
+            delivered: number;
+            /** @description Dead letters that were dropped because there were too many. */
+            dropped: number;
+            events?: string[];
+            hook: components["schemas"]["Name"];
+            /** @description The last changes that were no longer kept when their turn came. */
+            lost?: components["schemas"]["Lost"];
+            /** @description Why nothing is sent. `PUT` resumes the hook. */
+            paused?: string;
+            pending: number;
+            /** @description All changes up to here are done. */
+            position: components["schemas"]["Position"];
+            redelivered: number;
+            rev: components["schemas"]["Rev"];
+            room?: components["schemas"]["Name"];
+            url: string;
+        };
+        HookDelivery: {
+            attempts: number;
+            event: string;
+            /** @description The position of the change. */
+            id: components["schemas"]["Position"];
+            /** @description Of the last failure. */
+            reason?: string;
+            state: components["schemas"]["HookDeliveryState"];
+        };
+        HookDeliveryList: {
+            deliveries: components["schemas"]["HookDelivery"][];
+            next_cursor?: string;
+        };
+        /** @enum {string} */
+        HookDeliveryState: "pending" | "failed" | "delivered";
+        HookList: {
+            hooks: components["schemas"]["Hook"][];
+            next_cursor?: string;
+        };
+        /**
+         * @description An `http://` or `https://` address that is public, or that the nodes allow.
+         * @example https://crm.example.com/chat
+         */
+        HookUrl: string;
+        /** @description The answer to `PUT`. */
+        HookWithSecret: {
+            acked: number;
+            /** @description Revisions of the store after `position`. */
+            behind: number;
+            /** @description Dead letters that are kept. */
+            dead: number;
+            delivered: number;
+            /** @description Dead letters that were dropped because there were too many. */
+            dropped: number;
+            events?: string[];
+            hook: components["schemas"]["Name"];
+            /** @description The last changes that were no longer kept when their turn came. */
+            lost?: components["schemas"]["Lost"];
+            /** @description Why nothing is sent. `PUT` resumes the hook. */
+            paused?: string;
+            pending: number;
+            /** @description All changes up to here are done. */
+            position: components["schemas"]["Position"];
+            redelivered: number;
+            rev: components["schemas"]["Rev"];
+            room?: components["schemas"]["Name"];
+            /** @description `whsec_` and the key in base64, as Standard Webhooks writes it. */
+            secret: string;
+            url: string;
+        };
         /** @description Who a user is to another system. */
         Identity: {
             /** @description The claim `iss` of its tokens. */
@@ -1737,6 +2424,38 @@ export interface components {
         IdentityProof: {
             jwt: components["schemas"]["Jwt"];
         };
+        Incoming: {
+            name: components["schemas"]["Name"];
+            /** @description Absent if the user was deleted. */
+            sender?: components["schemas"]["Name"];
+        };
+        IncomingList: {
+            incoming: components["schemas"]["Incoming"][];
+        };
+        /** @description A new incoming hook. Its URL is shown only this once. */
+        IncomingWithUrl: {
+            name: components["schemas"]["Name"];
+            sender: components["schemas"]["Name"];
+            /** @description Whoever knows it can post to the room. */
+            url: string;
+        };
+        Instance: {
+            address: components["schemas"]["InstanceAddress"];
+            attributes?: components["schemas"]["Attributes"];
+            health: components["schemas"]["InstanceHealth"];
+            instance: components["schemas"]["Name"];
+            rev: components["schemas"]["Rev"];
+        };
+        /**
+         * @description `host:port`
+         * @example 10.0.0.5:8080
+         */
+        InstanceAddress: string;
+        /**
+         * @description What an instance says of itself. All but `critical` are healthy.
+         * @enum {string}
+         */
+        InstanceHealth: "passing" | "warning" | "critical";
         /** @description A room that the caller may come into. */
         Invitation: {
             at: components["schemas"]["Time"];
@@ -1790,15 +2509,30 @@ export interface components {
         Kind: string;
         /** @description A lock as everybody sees it. */
         Lock: {
+            /** @description The last time that it was broken. */
+            broken?: components["schemas"]["LockBroken"];
+            /**
+             * @description How many hold it, shown or not.
+             * @default 0
+             */
+            holder_count: number;
+            /** @description The exclusive holder, or the first hundred of those who share it. */
             holders: components["schemas"]["LockHolder"][];
             last_token: number;
             lock: string;
+            /** @description How it is held; `exclusive` if it is free. */
             mode: components["schemas"]["LockMode"];
             /** @description First come, first served; the first hundred of them. */
             queue: components["schemas"]["LockWaiter"][];
             rev: number;
             /** @description How many wait, shown or not. */
             waiters: number;
+        };
+        /** @description Somebody ended all holders of a lock. */
+        LockBroken: {
+            at: components["schemas"]["Time"];
+            by: components["schemas"]["Name"];
+            reason: string;
         };
         /**
          * @description Any JSON but null, at most 4 KiB as compact JSON, 64 levels deep.
@@ -1808,6 +2542,10 @@ export interface components {
          */
         LockData: boolean | number | string | components["schemas"]["AnyValue"][] | {
             [key: string]: components["schemas"]["AnyValue"];
+        };
+        /** @description The events of `GET /v1/locks/{lock}/stream`. A property has the name of an event, and the schema of its `data`. */
+        LockEvents: {
+            lock: components["schemas"]["Lock"];
         };
         LockHolder: {
             data?: components["schemas"]["LockData"];
@@ -1822,11 +2560,11 @@ export interface components {
         /** @description How a lock is taken. */
         LockMode: "exclusive" | "shared";
         /**
-         * @description What can be asked for: `shared` is refused until it is built.
+         * @description How a lock is taken: alone, or together with others who share it.
          * @default exclusive
          * @enum {string}
          */
-        LockModeAsked: "exclusive";
+        LockModeAsked: "exclusive" | "shared";
         /**
          * Format: quorate-owner
          * @description Who wants a lock: a label for people, 1 to 128 bytes without control characters.
@@ -1845,8 +2583,15 @@ export interface components {
          */
         LockWait: number;
         LockWaiter: {
+            /** @default exclusive */
+            mode: components["schemas"]["LockMode"];
             owner: string;
             waiting_ms: number;
+        };
+        /** @description The changes between these positions are no longer kept, and were not delivered. */
+        Lost: {
+            from: components["schemas"]["Position"];
+            to: components["schemas"]["Position"];
         };
         /** @description Who asks. */
         Me: {
@@ -1955,6 +2700,19 @@ export interface components {
             /** @description `read` or `delivered` once that is so for all other members, else `committed`. */
             status: string;
         };
+        /** @description Gives deliveries back, together with the later ones of their rooms. */
+        Nack: {
+            delay_ms?: components["schemas"]["NackDelay"];
+            ids: components["schemas"]["DeliveryId"][];
+            /** @description Shown with the dead letter. */
+            reason?: components["schemas"]["BusReason"];
+        };
+        /**
+         * @description Milliseconds before the room's changes are delivered again.
+         * @default 0
+         * @example 1000
+         */
+        NackDelay: number;
         /**
          * Format: quorate-name
          * @description A name: 1 to 128 bytes of UTF-8 in normalization form C, without white space, control characters and `/`.
@@ -1974,6 +2732,11 @@ export interface components {
         };
         /** @description A user proves with a token who he is there; an admin may just say it. */
         NewIdentity: components["schemas"]["Identity"] | components["schemas"]["IdentityProof"];
+        NewIncoming: {
+            name: components["schemas"]["Name"];
+            /** @description The member from whom the messages come. Absent: the caller. Only admins may name another. */
+            sender?: components["schemas"]["Name"];
+        };
         NewLeader: {
             leader: number;
         };
@@ -2040,6 +2803,11 @@ export interface components {
             email?: components["schemas"]["Email"];
             password?: components["schemas"]["Password"];
             user: components["schemas"]["Name"];
+        };
+        /** @description What a member asks for. */
+        Next: {
+            max?: components["schemas"]["DeliveriesMax"];
+            wait_ms?: components["schemas"]["PollWait"];
         };
         NodeHash: {
             /** @description Its hash is not the one that most nodes have. */
@@ -2118,6 +2886,12 @@ export interface components {
         /** @enum {string} */
         PingType: "ping";
         /**
+         * @description Milliseconds to wait if there is nothing yet.
+         * @default 0
+         * @example 0
+         */
+        PollWait: number;
+        /**
          * @description The state that somebody has seen.
          * @example 1.1.907
          */
@@ -2171,8 +2945,44 @@ export interface components {
             url?: string;
             web_push?: components["schemas"]["WebPush"];
         };
+        PutCandidate: {
+            /** @description For others to see, such as the candidate's address. */
+            data?: components["schemas"]["LockData"];
+            ttl_ms: components["schemas"]["HeartbeatTtl"];
+        };
+        /** @description The settings of a group. They replace the earlier ones as a whole. */
+        PutGroup: {
+            attempts_max?: components["schemas"]["AttemptsMax"];
+            /** @description Only these events. */
+            events?: components["schemas"]["ChangeEvents"];
+            /** @description Moves an existing group and drops what is pending. Absent: a new group begins now, and an existing one stays. */
+            position?: components["schemas"]["StartPosition"];
+            /** @description Only the changes of this room. */
+            room?: components["schemas"]["Name"];
+            visibility_ms?: components["schemas"]["Visibility"];
+        };
+        PutHook: {
+            /** @description Only these events. */
+            events?: components["schemas"]["ChangeEvents"];
+            /** @description Only the changes of this room. An owner must name one. */
+            room?: components["schemas"]["Name"];
+            url: components["schemas"]["HookUrl"];
+        };
+        PutInstance: {
+            address: components["schemas"]["InstanceAddress"];
+            attributes?: components["schemas"]["Attributes"];
+            /** @description Absent: `passing`. */
+            health?: components["schemas"]["InstanceHealth"];
+            ttl_ms: components["schemas"]["HeartbeatTtl"];
+        };
         PutMember: {
             role?: components["schemas"]["Role"];
+        };
+        PutRecord: {
+            /** @description Absent: the record stays until it is deleted. */
+            ttl_ms?: components["schemas"]["RecordTtl"];
+            /** @description Any JSON of up to 64 KiB. */
+            value: components["schemas"]["AnyValue"];
         };
         /** @description A part of each day without notifications. It may pass midnight. */
         QuietHours: {
@@ -2254,6 +3064,28 @@ export interface components {
                 [key: string]: components["schemas"]["Receipt"];
             };
         };
+        Record: {
+            collection: components["schemas"]["Name"];
+            /** @description Only if it has a ttl. */
+            expires_in_ms?: number;
+            key: components["schemas"]["RecordKey"];
+            rev: components["schemas"]["Rev"];
+            value: components["schemas"]["AnyValue"];
+        };
+        /**
+         * @description Any text of 1 to 256 bytes.
+         * @example longjing
+         */
+        RecordKey: string;
+        RecordList: {
+            next_cursor?: string;
+            records: components["schemas"]["Record"][];
+        };
+        /**
+         * @description Milliseconds after which a record is deleted: up to a year.
+         * @example 60000
+         */
+        RecordTtl: number;
         /** @description The `redact` event of a stream. */
         Redacted: {
             redacted_at?: string;
@@ -2296,6 +3128,15 @@ export interface components {
             next_cursor?: string;
             /** @description Oldest first. */
             reports: components["schemas"]["Report"][];
+        };
+        Requeue: {
+            /** @description Absent: the oldest dead letters. */
+            positions?: components["schemas"]["Position"][];
+        };
+        Requeued: {
+            /** @description Dead letters that remain. */
+            left: number;
+            requeued: number;
         };
         /** @description What a room keeps of its messages: those that neither bound removes. A little more may be there for a while. */
         Retention: {
@@ -2429,6 +3270,21 @@ export interface components {
          * @example 17
          */
         Seq: number;
+        Service: {
+            instances: components["schemas"]["Instance"][];
+            /** @description A request with it waits for the next change of the service. */
+            position: components["schemas"]["Position"];
+            service: components["schemas"]["Name"];
+        };
+        ServiceList: {
+            next_cursor?: string;
+            services: components["schemas"]["ServiceSummary"][];
+        };
+        ServiceSummary: {
+            healthy: number;
+            instances: number;
+            service: components["schemas"]["Name"];
+        };
         /** @description Whoever has signed in. The token is not told again. */
         Session: {
             expires_at: string;
@@ -2576,6 +3432,11 @@ export interface components {
             type: string;
         };
         /**
+         * @description Where to begin: `now`, `start` (the oldest change that is kept), or the position of an earlier answer.
+         * @example start
+         */
+        StartPosition: string;
+        /**
          * @description Whom an issuer means, as its tokens say it in `sub`.
          * @example 248289761001
          */
@@ -2688,6 +3549,44 @@ export interface components {
             /** @description None: the voter whose log is furthest. */
             to?: components["schemas"]["NodeId"];
         };
+        /** @description If all conditions hold, `then` runs, otherwise `else`. */
+        Txn: {
+            else?: components["schemas"]["TxnOperation"][];
+            if?: components["schemas"]["TxnCondition"][];
+            then: components["schemas"]["TxnOperation"][];
+        };
+        /** @description About a record, user, room, message or lock. It has either `rev` or `absent: true`. */
+        TxnCondition: {
+            absent?: boolean;
+            path: components["schemas"]["TxnPath"];
+            rev?: components["schemas"]["Rev"];
+        };
+        /** @enum {string} */
+        TxnMethod: "POST" | "PUT" | "PATCH" | "DELETE";
+        /** @description A write, as it would be sent alone. */
+        TxnOperation: {
+            body?: components["schemas"]["AnyValue"];
+            method: components["schemas"]["TxnMethod"];
+            path: components["schemas"]["TxnPath"];
+        };
+        TxnOutcome: {
+            /** @description One for each operation that ran. */
+            results: components["schemas"]["TxnResult"][];
+            /** @description Of the last change. */
+            rev: components["schemas"]["Rev"];
+            /** @description All conditions held, so `then` ran. */
+            succeeded: boolean;
+        };
+        /**
+         * @description A path of this API, percent-encoded as in a request of its own.
+         * @example /v1/records/stock/longjing
+         */
+        TxnPath: string;
+        /** @description What the operation would have been answered alone. */
+        TxnResult: {
+            body?: components["schemas"]["AnyValue"];
+            status: number;
+        };
         Typing: {
             typing: boolean;
         };
@@ -2737,6 +3636,12 @@ export interface components {
             nodes: components["schemas"]["NodeHash"][];
             revision: number;
         };
+        /**
+         * @description Milliseconds after which a delivery that was not acknowledged is delivered again.
+         * @default 30000
+         * @example 30000
+         */
+        Visibility: number;
         /** @description What a browser's `PushSubscription.toJSON()` gives. Its other fields are ignored. */
         WebPush: {
             endpoint: string;
@@ -2776,18 +3681,42 @@ export interface components {
         "header-X-Request-Id": string;
         /** @description The `backup` of the answer that began it. */
         "path-backup": components["schemas"]["Name"];
+        /** @description The collection's name, percent-encoded. */
+        "path-collection": components["schemas"]["Name"];
         /** @description The caller's name for the device, percent-encoded. */
         "path-device": components["schemas"]["Name"];
+        /** @description The election's name, percent-encoded. */
+        "path-election": components["schemas"]["Name"];
         /** @description The file's id. */
         "path-file": components["schemas"]["FileId"];
+        /** @description The group's name, percent-encoded. */
+        "path-group": components["schemas"]["Name"];
+        /** @description The hook's name, percent-encoded. */
+        "path-hook": components["schemas"]["Name"];
+        /** @description The delivery's id, which is the position of its change. */
+        "path-id": components["schemas"]["Position"];
+        /** @description The candidate's name, percent-encoded. */
+        "path-id-of-deleteCandidate": components["schemas"]["Name"];
+        /** @description The candidate's name, percent-encoded. */
+        "path-id-of-putCandidate": components["schemas"]["Name"];
         /** @description The node's id. */
-        "path-id": components["schemas"]["NodeId"];
+        "path-id-of-removeNode": components["schemas"]["NodeId"];
+        /** @description The instance's name, percent-encoded. */
+        "path-instance": components["schemas"]["Name"];
         /** @description An emoji or a short word, percent-encoded. */
         "path-key": components["schemas"]["ReactionKey"];
+        /** @description The record's key, percent-encoded. */
+        "path-key-of-deleteRecord": components["schemas"]["RecordKey"];
+        /** @description The record's key, percent-encoded. */
+        "path-key-of-getRecord": components["schemas"]["RecordKey"];
+        /** @description The record's key, percent-encoded. */
+        "path-key-of-putRecord": components["schemas"]["RecordKey"];
         /** @description The lock's name, percent-encoded. */
         "path-lock": components["schemas"]["Name"];
         /** @description The caller's name for it, percent-encoded. */
         "path-name": components["schemas"]["Name"];
+        /** @description The incoming hook's name, percent-encoded. */
+        "path-name-of-deleteIncoming": components["schemas"]["Name"];
         /** @description The piece's number, from 1. */
         "path-piece": components["schemas"]["Seq"];
         /** @description The number of the report. */
@@ -2796,8 +3725,12 @@ export interface components {
         "path-room": components["schemas"]["Name"];
         /** @description The message's number in its room. */
         "path-seq": components["schemas"]["Seq"];
+        /** @description The service's name, percent-encoded. */
+        "path-service": components["schemas"]["Name"];
         /** @description The session's number. */
         "path-session": number;
+        /** @description The secret part of the hook's URL. */
+        "path-token": string;
         /** @description The user's name, percent-encoded. */
         "path-user": components["schemas"]["Name"];
         /** @description The messages behind this seq. */
@@ -2816,6 +3749,12 @@ export interface components {
         "query-before-of-search": string;
         /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
         "query-cursor": string;
+        /** @description Only these events, separated by commas. */
+        "query-events": string;
+        /** @description `true`: end all holders. For admins and services; it needs `reason`. */
+        "query-force": "true" | "false";
+        /** @description `true`: leave out the instances that are `critical`. */
+        "query-healthy": "true" | "false";
         /** @description A picture that is at most so many pixels high. */
         "query-height": number;
         /** @description The user with this id; the same, also together with `name`. */
@@ -2826,6 +3765,8 @@ export interface components {
         "query-level": "linearizable" | "local";
         /** @description At most so many. */
         "query-limit": number;
+        /** @description At most so many changes. */
+        "query-limit-of-listChanges": number;
         /** @description In the place of a token, as `linkFile` made it. */
         "query-link": string;
         /** @description This user; may be there several times. The answer has those that there are, and no further page. */
@@ -2836,6 +3777,12 @@ export interface components {
         "query-order": "best" | "newest";
         /** @description Everything behind it; without it, from now on. */
         "query-position": string;
+        /** @description Of an earlier answer: wait up to `wait_ms` for the service to change after it. */
+        "query-position-of-getService": string;
+        /** @description `now`, `start` (the oldest change that is kept), or the position of an earlier answer. */
+        "query-position-of-listChanges": string;
+        /** @description Only the keys that begin with this. */
+        "query-prefix": string;
         /** @description Up to 500 users whose `presence` events are to come too. */
         "query-presence": string[];
         /** @description `true`: the rooms that anybody may join. */
@@ -2844,6 +3791,8 @@ export interface components {
         "query-q": string;
         /** @description Words that a message must all have, in any case and with any accents; those in double quotes side by side. */
         "query-q-of-search": string;
+        /** @description Why the lock is broken. Its holders are told. */
+        "query-reason": string;
         /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
         "query-redirect": "true" | "false";
         /** @description Only this room. */
@@ -2852,9 +3801,11 @@ export interface components {
         "query-room-of-search": string;
         /** @description Only messages of this user. */
         "query-sender": string;
+        /** @description Which deliveries. A hook remembers the last 100 that were `delivered`. */
+        "query-state": "pending" | "failed" | "delivered";
         /** @description The claim `sub`. */
         "query-subject": string;
-        /** @description The fencing token of the grant. */
+        /** @description The fencing token of the grant. Needed unless `force=true`. */
         "query-token": number;
         /** @description Whose; the caller's without it. Those of others are for admins and root. */
         "query-user": string;
@@ -2924,6 +3875,39 @@ export interface operations {
             };
         };
     };
+    listChanges: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description `now`, `start` (the oldest change that is kept), or the position of an earlier answer. */
+                position?: components["parameters"]["query-position-of-listChanges"];
+                /** @description At most so many changes. */
+                limit?: components["parameters"]["query-limit-of-listChanges"];
+                /** @description Where there is nothing yet, wait so long for it. */
+                wait_ms?: components["parameters"]["query-wait_ms"];
+                /** @description Only this room. */
+                room?: components["parameters"]["query-room"];
+                /** @description Only these events, separated by commas. */
+                events?: components["parameters"]["query-events"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ChangePage"];
+                };
+            };
+        };
+    };
     getCluster: {
         parameters: {
             query?: {
@@ -2983,7 +3967,7 @@ export interface operations {
             header?: never;
             path: {
                 /** @description The node's id. */
-                id: components["parameters"]["path-id"];
+                id: components["parameters"]["path-id-of-removeNode"];
             };
             cookie?: never;
         };
@@ -3072,6 +4056,259 @@ export interface operations {
             };
         };
     };
+    listGroups: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GroupList"];
+                };
+            };
+        };
+    };
+    getGroup: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Group"];
+                };
+            };
+        };
+    };
+    putGroup: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["PutGroup"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Group"];
+                };
+            };
+        };
+    };
+    deleteGroup: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    ack: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Acknowledge"];
+            };
+        };
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listDeadLetters: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DeadList"];
+                };
+            };
+        };
+    };
+    requeue: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Requeue"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Requeued"];
+                };
+            };
+        };
+    };
+    nack: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Nack"];
+            };
+        };
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    nextDeliveries: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The group's name, percent-encoded. */
+                group: components["parameters"]["path-group"];
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                "application/json": components["schemas"]["Next"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Deliveries"];
+                };
+            };
+        };
+    };
     openDirect: {
         parameters: {
             query?: {
@@ -3103,6 +4340,116 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Room"];
+                };
+            };
+        };
+    };
+    getElection: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The election's name, percent-encoded. */
+                election: components["parameters"]["path-election"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Election"];
+                };
+            };
+        };
+    };
+    putCandidate: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The election's name, percent-encoded. */
+                election: components["parameters"]["path-election"];
+                /** @description The candidate's name, percent-encoded. */
+                id: components["parameters"]["path-id-of-putCandidate"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PutCandidate"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Election"];
+                };
+            };
+        };
+    };
+    deleteCandidate: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The election's name, percent-encoded. */
+                election: components["parameters"]["path-election"];
+                /** @description The candidate's name, percent-encoded. */
+                id: components["parameters"]["path-id-of-deleteCandidate"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    streamElection: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The election's name, percent-encoded. */
+                election: components["parameters"]["path-election"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/event-stream": string;
                 };
             };
         };
@@ -3198,6 +4545,171 @@ export interface operations {
             };
         };
     };
+    listHooks: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HookList"];
+                };
+            };
+        };
+    };
+    getHook: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The hook's name, percent-encoded. */
+                hook: components["parameters"]["path-hook"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Hook"];
+                };
+            };
+        };
+    };
+    putHook: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The hook's name, percent-encoded. */
+                hook: components["parameters"]["path-hook"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PutHook"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HookWithSecret"];
+                };
+            };
+        };
+    };
+    deleteHook: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The hook's name, percent-encoded. */
+                hook: components["parameters"]["path-hook"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listHookDeliveries: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+                /** @description Which deliveries. A hook remembers the last 100 that were `delivered`. */
+                state?: components["parameters"]["query-state"];
+            };
+            header?: never;
+            path: {
+                /** @description The hook's name, percent-encoded. */
+                hook: components["parameters"]["path-hook"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["HookDeliveryList"];
+                };
+            };
+        };
+    };
+    retryHookDelivery: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The hook's name, percent-encoded. */
+                hook: components["parameters"]["path-hook"];
+                /** @description The delivery's id, which is the position of its change. */
+                id: components["parameters"]["path-id"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listLocks: {
         parameters: {
             query?: {
@@ -3283,11 +4795,15 @@ export interface operations {
     };
     releaseLock: {
         parameters: {
-            query: {
+            query?: {
                 /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
                 redirect?: components["parameters"]["query-redirect"];
-                /** @description The fencing token of the grant. */
-                token: components["parameters"]["query-token"];
+                /** @description The fencing token of the grant. Needed unless `force=true`. */
+                token?: components["parameters"]["query-token"];
+                /** @description `true`: end all holders. For admins and services; it needs `reason`. */
+                force?: components["parameters"]["query-force"];
+                /** @description Why the lock is broken. Its holders are told. */
+                reason?: components["parameters"]["query-reason"];
             };
             header?: never;
             path: {
@@ -3333,6 +4849,32 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["HeldLock"];
+                };
+            };
+        };
+    };
+    streamLock: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The lock's name, percent-encoded. */
+                lock: components["parameters"]["path-lock"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "text/event-stream": string;
                 };
             };
         };
@@ -3802,6 +5344,124 @@ export interface operations {
             };
         };
     };
+    listRecords: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description Only the keys that begin with this. */
+                prefix?: components["parameters"]["query-prefix"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path: {
+                /** @description The collection's name, percent-encoded. */
+                collection: components["parameters"]["path-collection"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RecordList"];
+                };
+            };
+        };
+    };
+    getRecord: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The collection's name, percent-encoded. */
+                collection: components["parameters"]["path-collection"];
+                /** @description The record's key, percent-encoded. */
+                key: components["parameters"]["path-key-of-getRecord"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Record"];
+                };
+            };
+        };
+    };
+    putRecord: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The collection's name, percent-encoded. */
+                collection: components["parameters"]["path-collection"];
+                /** @description The record's key, percent-encoded. */
+                key: components["parameters"]["path-key-of-putRecord"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PutRecord"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Record"];
+                };
+            };
+        };
+    };
+    deleteRecord: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The collection's name, percent-encoded. */
+                collection: components["parameters"]["path-collection"];
+                /** @description The record's key, percent-encoded. */
+                key: components["parameters"]["path-key-of-deleteRecord"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listReports: {
         parameters: {
             query?: {
@@ -4067,6 +5727,88 @@ export interface operations {
                 room: components["parameters"]["path-room"];
                 /** @description The user's name, percent-encoded. */
                 user: components["parameters"]["path-user"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
+    listIncoming: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncomingList"];
+                };
+            };
+        };
+    };
+    createIncoming: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["NewIncoming"];
+            };
+        };
+        responses: {
+            /** @description Created. */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["IncomingWithUrl"];
+                };
+            };
+        };
+    };
+    deleteIncoming: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The room's name, percent-encoded. */
+                room: components["parameters"]["path-room"];
+                /** @description The incoming hook's name, percent-encoded. */
+                name: components["parameters"]["path-name-of-deleteIncoming"];
             };
             cookie?: never;
         };
@@ -5022,6 +6764,123 @@ export interface operations {
             };
         };
     };
+    listServices: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description At most so many. */
+                limit?: components["parameters"]["query-limit"];
+                /** @description `next_cursor` of the page before. Opaque; belongs to its list. */
+                cursor?: components["parameters"]["query-cursor"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ServiceList"];
+                };
+            };
+        };
+    };
+    getService: {
+        parameters: {
+            query?: {
+                /** @description `linearizable` reflects everything that was acknowledged before the request began; `local` answers from what the node has, also without a leader. */
+                level?: components["parameters"]["query-level"];
+                /** @description `true`: leave out the instances that are `critical`. */
+                healthy?: components["parameters"]["query-healthy"];
+                /** @description Of an earlier answer: wait up to `wait_ms` for the service to change after it. */
+                position?: components["parameters"]["query-position-of-getService"];
+                /** @description Where there is nothing yet, wait so long for it. */
+                wait_ms?: components["parameters"]["query-wait_ms"];
+            };
+            header?: never;
+            path: {
+                /** @description The service's name, percent-encoded. */
+                service: components["parameters"]["path-service"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Service"];
+                };
+            };
+        };
+    };
+    putInstance: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The service's name, percent-encoded. */
+                service: components["parameters"]["path-service"];
+                /** @description The instance's name, percent-encoded. */
+                instance: components["parameters"]["path-instance"];
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["PutInstance"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["Instance"];
+                };
+            };
+        };
+    };
+    deleteInstance: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path: {
+                /** @description The service's name, percent-encoded. */
+                service: components["parameters"]["path-service"];
+                /** @description The instance's name, percent-encoded. */
+                instance: components["parameters"]["path-instance"];
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description Done; there is nothing to say. */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+        };
+    };
     listSessions: {
         parameters: {
             query?: {
@@ -5173,6 +7032,33 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["Sync"];
+                };
+            };
+        };
+    };
+    transact: {
+        parameters: {
+            query?: {
+                /** @description Where a follower would forward the request to the leader: answer 307 with the leader's URL instead. */
+                redirect?: components["parameters"]["query-redirect"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                "application/json": components["schemas"]["Txn"];
+            };
+        };
+        responses: {
+            /** @description Done. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["TxnOutcome"];
                 };
             };
         };

@@ -31,6 +31,8 @@ export interface Times {
   readonly deadlineMs: number;
   /** Bounds one attempt. */
   readonly attemptMs: number;
+  /** The request asks the node to wait so long, and each attempt may take that much longer. */
+  readonly waitMs?: number;
 }
 
 export interface Stream {
@@ -91,7 +93,7 @@ export class Transport {
 
   async #perform<T>(
     request: Request,
-    { deadlineMs, attemptMs }: Times,
+    { deadlineMs, attemptMs, waitMs: pollMs = 0 }: Times,
     signal: AbortSignal | undefined,
     take: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
   ): Promise<T> {
@@ -119,10 +121,12 @@ export class Transport {
         // Other requests may have learnt more meanwhile.
         continue;
       }
-      const budgetMs = Math.min(attemptMs + GRACE_MS, leftMs);
+      const budgetMs = Math.min(attemptMs + GRACE_MS + pollMs, leftMs);
+      // The node adds the wait by itself.
+      const nodeMs = nodeTimeMs(Math.min(attemptMs + GRACE_MS, leftMs));
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, signal, take, () => {
+      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
@@ -155,6 +159,7 @@ export class Transport {
     node: Node,
     request: Request,
     budgetMs: number,
+    nodeMs: number,
     signal: AbortSignal | undefined,
     take: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
     moved: () => void,
@@ -177,7 +182,7 @@ export class Transport {
       const url = node.url + request.path;
       const attempt = {
         method: request.method,
-        headers: { ...request.headers, "request-timeout-ms": String(nodeTimeMs(budgetMs)) },
+        headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
         cache: "no-store",
         credentials: "omit",

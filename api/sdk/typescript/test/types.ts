@@ -1,6 +1,6 @@
 // Only compiled: what the types of the calls permit and refuse.
 
-import type { Message, Quorate, RoomInfo, User } from "../src/index.js";
+import { type Bus, type Message, type Quorate, type RoomInfo, type User, operation } from "../src/index.js";
 
 export async function calls(quorate: Quorate): Promise<void> {
   const { users }: { users: User[] } = await quorate.get("/v1/users");
@@ -27,4 +27,26 @@ export async function calls(quorate: Quorate): Promise<void> {
   // @ts-expect-error It would not end.
   await quorate.get("/v1/stream");
   console.log(last);
+}
+
+export async function bus(bus: Bus): Promise<void> {
+  const stock = bus.records<number>("stock");
+  const count: number | undefined = (await stock.get("longjing"))?.value;
+  await bus.group("mailer").consume((change) => {
+    if (change.event === "message" && !change.gone) {
+      const message: Message = change.data;
+      console.log(message, count, change.attempt);
+    }
+  });
+  const say = operation("post", "/v1/rooms/{room}/messages", { path: { room: "tea" }, body: { text: "Sold." } });
+  await bus.txn({ if: [stock.unchanged("longjing", undefined)], then: [stock.toPut("longjing", 1), say] });
+
+  // @ts-expect-error The collection holds numbers.
+  await stock.put("longjing", "one");
+  // @ts-expect-error There is no such event.
+  bus.changes({ events: ["typing"] });
+  // @ts-expect-error The text is missing.
+  operation("post", "/v1/rooms/{room}/messages", { path: { room: "tea" }, body: {} });
+  // @ts-expect-error It would not end.
+  await bus.quorate.get("/v1/locks/{lock}/stream", { path: { lock: "nightly" } });
 }

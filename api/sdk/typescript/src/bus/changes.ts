@@ -1,0 +1,59 @@
+import type { FeedEvents } from "../events.js";
+import type { Quorate } from "../quorate.js";
+import type { User } from "../types.js";
+import { POLL_MS, type Stoppable, patiently } from "./patience.js";
+
+type Nothing = Record<string, never>;
+
+/** The changes by name, each with its `data`. */
+export interface ChangeData extends Pick<
+  FeedEvents,
+  "message" | "edit" | "redact" | "reaction" | "pin" | "member" | "room"
+> {
+  room_deleted: { room: string; room_id: number };
+  receipt: { room: string; user: string; delivered: number; read: number };
+  user: User | { user_id: number; deleted: true };
+  account: { user_id: number; part: "sessions" | "data" | "invitations" };
+  report: Nothing;
+  files: Nothing;
+  record: { collection: string; key: string } & (
+    { rev: number; value: unknown; deleted?: undefined } | { deleted: true }
+  );
+  lock: { lock: string };
+  election: { election: string };
+  service: { service: string; instance: string };
+}
+
+/** Check `event` and `gone` to get the type of `data`. `gone`: the content no longer exists. */
+export type Change = {
+  [Name in keyof ChangeData]: { position: string; event: Name; room?: string } & (
+    { gone?: undefined; data: ChangeData[Name] } | { gone: true; data: Nothing }
+  );
+}[keyof ChangeData];
+
+export interface ChangesOptions extends Stoppable {
+  /** `now` (default: when the loop begins), `start`, or the position of the last change that you have handled. */
+  position?: string;
+  room?: string;
+  events?: readonly (keyof ChangeData)[];
+}
+
+export async function* changes(quorate: Quorate, options: ChangesOptions): AsyncGenerator<Change, void> {
+  const { room, events, signal } = options;
+  let { position = "now" } = options;
+  for (;;) {
+    // A wait from `now` that is repeated at another node would begin later, and miss what came in between.
+    const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
+    const page = await patiently(() => quorate.get("/v1/changes", { query, signal }), signal);
+    if (!page) {
+      return;
+    }
+    for (const change of page.changes) {
+      if (signal?.aborted) {
+        return;
+      }
+      yield change as Change;
+    }
+    position = page.position;
+  }
+}

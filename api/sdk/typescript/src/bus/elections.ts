@@ -1,0 +1,90 @@
+import type { Answer, BodyOf, CallOptions } from "../calls.js";
+import { pathOf } from "../path.js";
+import type { Quorate } from "../quorate.js";
+import { randomId } from "../random.js";
+import { Guard, ifLock, lockLost } from "./guard.js";
+import { TTL_MS, beatOptions } from "./heartbeat.js";
+import { type Stoppable, patiently, rest } from "./patience.js";
+import { states } from "./states.js";
+
+const CANDIDATE = "/v1/elections/{election}/candidates/{id}";
+
+export type Election = Answer<"get", "/v1/elections/{election}">;
+
+export interface CampaignOptions extends Stoppable {
+  /** Two processes with one id would both lead. Default: a random one. */
+  id?: string;
+  /** How long nobody leads if this process dies. Default 10,000. */
+  ttlMs?: number;
+  /** For others to see, such as the leader's address. */
+  data?: BodyOf<"put", typeof CANDIDATE>["data"];
+}
+
+/** The signal ends only the wait: the candidate withdraws, and this throws the signal's reason. */
+export async function campaign(quorate: Quorate, election: string, options: CampaignOptions): Promise<Guard> {
+  const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
+  const path = { election, id };
+  const stand = (call: CallOptions) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
+  const withdraw = (call: CallOptions) => quorate.delete(CANDIDATE, { ...call, path });
+  signal?.throwIfAborted();
+
+  let hurry = new AbortController();
+  const wake = () => {
+    hurry.abort();
+  };
+  const watching = new AbortController();
+  // The stream only says when to ask. If it is refused, the next heartbeat brings the news.
+  const watch = async () => {
+    for await (const { leader } of watchElection(quorate, election, watching.signal)) {
+      if (leader?.id === id) {
+        wake();
+      }
+    }
+  };
+  let watched: Promise<void> | undefined;
+  signal?.addEventListener("abort", wake);
+  try {
+    for (;;) {
+      hurry = new AbortController();
+      let sentAt = 0;
+      const state = await patiently(() => {
+        sentAt = performance.now();
+        return stand(beatOptions(ttlMs));
+      }, signal);
+      signal?.throwIfAborted();
+      if (state?.leader?.id === id) {
+        const { token } = state.leader;
+        // Without the condition, a late renewal would stand again, and a late withdrawal would end a later campaign.
+        const headers = ifLock(election, token);
+        const renew = async (call: CallOptions) => {
+          if ((await stand({ ...call, headers })).leader?.token !== token) {
+            throw lockLost(`"${election}" has another leader`);
+          }
+          return ttlMs;
+        };
+        const release = (call: CallOptions) => withdraw({ ...call, headers });
+        return new Guard({ name: election, token, ttlMs, sentAt, renew, release });
+      }
+      watched ??= watch().catch(() => undefined);
+      await rest(sentAt + ttlMs / 3 - performance.now(), hurry.signal);
+      signal?.throwIfAborted();
+    }
+  } catch (error) {
+    if (signal?.aborted) {
+      // If this fails, the ttl ends the candidate.
+      await withdraw(beatOptions(ttlMs)).catch(() => undefined);
+    }
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", wake);
+    watching.abort();
+  }
+}
+
+export function watchElection(
+  quorate: Quorate,
+  election: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Election, void> {
+  return states(quorate, pathOf("/v1/elections/{election}/stream", { election }), "election", signal);
+}

@@ -1,0 +1,45 @@
+import type { Answer, BodyOf, CallOptions } from "../calls.js";
+import type { Quorate } from "../quorate.js";
+import { entries } from "./patience.js";
+
+export type HookInfo = Answer<"get", "/v1/hooks/{hook}">;
+export type HookSettings = BodyOf<"put", "/v1/hooks/{hook}">;
+export type HookDelivery = Answer<"get", "/v1/hooks/{hook}/deliveries">["deliveries"][number];
+
+/** An outgoing hook: the leader posts each change to its URL. The receiver checks them with `verifyWebhook`. */
+export class Hook {
+  readonly #quorate: Quorate;
+  readonly #path: { hook: string };
+
+  /** @internal */
+  constructor(quorate: Quorate, hook: string) {
+    this.#quorate = quorate;
+    this.#path = { hook };
+  }
+
+  /** Makes the hook, or replaces its settings and resumes it. Only this answer has the `secret`. */
+  set(settings: HookSettings, options: CallOptions = {}): Promise<HookInfo & { secret: string }> {
+    return this.#quorate.put("/v1/hooks/{hook}", { ...options, path: this.#path, body: settings });
+  }
+
+  get(options: CallOptions = {}): Promise<HookInfo> {
+    return this.#quorate.get("/v1/hooks/{hook}", { ...options, path: this.#path });
+  }
+
+  async delete(options: CallOptions = {}): Promise<void> {
+    await this.#quorate.delete("/v1/hooks/{hook}", { ...options, path: this.#path });
+  }
+
+  deliveries(state: HookDelivery["state"], options: CallOptions = {}): AsyncGenerator<HookDelivery, void> {
+    return entries(
+      (page) =>
+        this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page, state } }),
+      ({ deliveries }) => deliveries,
+    );
+  }
+
+  /** Sends a failed or delivered change again. */
+  async retry(id: string, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.post("/v1/hooks/{hook}/deliveries/{id}/retry", { ...options, path: { ...this.#path, id } });
+  }
+}

@@ -1,0 +1,16 @@
+// Nothing outside this folder imports from it, so a bundle without the bus has none of it.
+
+export { type BreakerOptions, CircuitBreaker, CircuitOpenError } from "./breaker.js";
+export { Bus } from "./bus.js";
+export type { Change, ChangeData, ChangesOptions } from "./changes.js";
+export type { ConsumeOptions, Delivery, Handler, Lost } from "./consumer.js";
+export { Deadline } from "./deadline.js";
+export type { CampaignOptions, Election } from "./elections.js";
+export type { DeadLetter, Group, GroupInfo, GroupSettings } from "./group.js";
+export type { Guard } from "./guard.js";
+export type { Hook, HookDelivery, HookInfo, HookSettings } from "./hook.js";
+export type { LockInfo, LockOptions } from "./locks.js";
+export type { Records, StoredRecord, WriteOptions } from "./records.js";
+export type { Instance, InstanceState, RegisterOptions, Registration } from "./services.js";
+export { type Condition, type Operation, type Transaction, type TransactionResult, operation } from "./txn.js";
+export { type VerifyOptions, type Webhook, WebhookError, verifyWebhook } from "./webhook.js";

@@ -1,0 +1,112 @@
+import type { Answer, CallOptions } from "../calls.js";
+import { hasCode } from "../error.js";
+import { pauseAfter } from "../nodes.js";
+import { pathOf } from "../path.js";
+import type { Quorate } from "../quorate.js";
+import { sleep } from "../time.js";
+import { Deadline } from "./deadline.js";
+import { entries } from "./patience.js";
+import { type Condition, type Operation, operation } from "./txn.js";
+
+const RECORD = "/v1/records/{collection}/{key}";
+/** If other writers keep winning for so long, `update` throws `precondition_failed`. */
+const UPDATE_MS_MAX = 30_000;
+
+export type StoredRecord<T> = Omit<Answer<"get", typeof RECORD>, "value"> & { value: T };
+
+export interface WriteOptions extends CallOptions {
+  /** The record is deleted after so long. Without it, a write makes the record permanent. */
+  ttlMs?: number;
+  /** Write only if the record has this `rev`, or with `null` if there is none. Otherwise `precondition_failed`. */
+  rev?: number | null;
+}
+
+/** The JSON values of one collection, by key. */
+export class Records<T> {
+  readonly #quorate: Quorate;
+  readonly #collection: string;
+
+  /** @internal */
+  constructor(quorate: Quorate, collection: string) {
+    this.#quorate = quorate;
+    this.#collection = collection;
+  }
+
+  /** Undefined: there is none. */
+  async get(key: string, options: CallOptions = {}): Promise<StoredRecord<T> | undefined> {
+    try {
+      return (await this.#quorate.get(RECORD, { ...options, path: this.#path(key) })) as StoredRecord<T>;
+    } catch (error) {
+      if (hasCode(error, "not_found")) {
+        return undefined;
+      }
+      throw error;
+    }
+  }
+
+  async put(key: string, value: T, options: WriteOptions = {}): Promise<StoredRecord<T>> {
+    const input = { ...guardedBy(options), path: this.#path(key), body: { value, ttl_ms: options.ttlMs } };
+    return (await this.#quorate.put(RECORD, input)) as StoredRecord<T>;
+  }
+
+  async delete(key: string, options: Omit<WriteOptions, "ttlMs"> = {}): Promise<void> {
+    await this.#quorate.delete(RECORD, { ...guardedBy(options), path: this.#path(key) });
+  }
+
+  /** Reads, changes and writes, and begins again if somebody else wrote in between. So `change` may be called often. */
+  async update(
+    key: string,
+    change: (value: T | undefined) => T | Promise<T>,
+    options: Omit<WriteOptions, "rev"> = {},
+  ): Promise<StoredRecord<T>> {
+    const { signal, deadlineMs = UPDATE_MS_MAX } = options;
+    const deadline = new Deadline(deadlineMs);
+    for (let conflicts = 0; ; conflicts += 1) {
+      const before = await this.get(key, { signal, ...deadline.options });
+      const value = await change(before?.value);
+      try {
+        return await this.put(key, value, { ...options, ...deadline.options, rev: before?.rev ?? null });
+      } catch (error) {
+        const pauseMs = pauseAfter(conflicts, Math.random());
+        if (!hasCode(error, "precondition_failed") || pauseMs >= deadline.leftMs) {
+          throw error;
+        }
+        await sleep(pauseMs, signal);
+      }
+    }
+  }
+
+  /** By key. Each page of up to 500 is one consistent state. */
+  list({ prefix, ...options }: CallOptions & { prefix?: string } = {}): AsyncGenerator<StoredRecord<T>, void> {
+    const path = { collection: this.#collection };
+    return entries(
+      (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
+      ({ records }) => records as StoredRecord<T>[],
+    );
+  }
+
+  /** For a transaction: the record is still as `get` gave it. With `undefined`: there is none. */
+  unchanged(key: string, record: { rev: number } | undefined): Condition {
+    const path = pathOf(RECORD, this.#path(key));
+    return record ? { path, rev: record.rev } : { path, absent: true };
+  }
+
+  /** For a transaction. */
+  toPut(key: string, value: T, { ttlMs }: Pick<WriteOptions, "ttlMs"> = {}): Operation {
+    return operation("put", RECORD, { path: this.#path(key), body: { value, ttl_ms: ttlMs } });
+  }
+
+  /** For a transaction. */
+  toDelete(key: string): Operation {
+    return operation("delete", RECORD, { path: this.#path(key) });
+  }
+
+  #path(key: string) {
+    return { collection: this.#collection, key };
+  }
+}
+
+function guardedBy({ rev, signal, deadlineMs, headers }: WriteOptions): CallOptions {
+  const condition: Record<string, string> = rev === null ? { "if-none-match": "*" } : { "if-match": `"${rev ?? ""}"` };
+  return { signal, deadlineMs, headers: rev === undefined ? headers : { ...headers, ...condition } };
+}

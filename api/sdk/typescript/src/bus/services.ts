@@ -1,0 +1,122 @@
+import type { Answer, BodyOf, CallOptions } from "../calls.js";
+import { hasCode } from "../error.js";
+import type { Quorate } from "../quorate.js";
+import { guarded } from "../store.js";
+import { Heartbeat, TTL_MS } from "./heartbeat.js";
+import { POLL_MS, logError, patiently } from "./patience.js";
+
+const INSTANCE = "/v1/services/{service}/{instance}";
+
+export type Instance = Answer<"put", typeof INSTANCE>;
+export type InstanceState = Omit<BodyOf<"put", typeof INSTANCE>, "ttl_ms">;
+
+export interface RegisterOptions {
+  /** How long the instance is listed after this process has died. Default 10,000. */
+  ttlMs?: number;
+  /** Why a heartbeat failed. Later ones are still sent, and bring a removed instance back. Default: `console.error`. */
+  onError?: (error: unknown) => void;
+}
+
+interface Names {
+  service: string;
+  instance: string;
+}
+
+/** An instance that is listed for as long as this process sends its heartbeats. */
+export class Registration {
+  readonly #quorate: Quorate;
+  readonly #path: Names;
+  readonly #heartbeat: Heartbeat;
+  #body: InstanceState & { ttl_ms: number };
+  /** Requests go one at a time, so that an older state does not overtake a newer one. */
+  #last: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  /** @internal */
+  static async begin(
+    quorate: Quorate,
+    path: Names,
+    state: InstanceState,
+    options: RegisterOptions,
+  ): Promise<Registration> {
+    const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
+    const sentAt = performance.now();
+    await quorate.put(INSTANCE, { path, body, withoutKey: true });
+    return new Registration(quorate, path, body, sentAt, options);
+  }
+
+  private constructor(
+    quorate: Quorate,
+    path: Names,
+    body: InstanceState & { ttl_ms: number },
+    sentAt: number,
+    { onError = logError }: RegisterOptions,
+  ) {
+    this.#quorate = quorate;
+    this.#path = path;
+    this.#body = body;
+    const failed = (error: unknown) => {
+      guarded(() => {
+        onError(error);
+      });
+    };
+    this.#heartbeat = new Heartbeat(body.ttl_ms, sentAt, (options) => this.#send({}, options), failed);
+  }
+
+  /** Changes `health`, `address` or `attributes`. If this throws, heartbeats keep the former state. */
+  async update(change: Partial<InstanceState>, options: CallOptions = {}): Promise<void> {
+    if (this.#isClosed) {
+      throw new TypeError("the registration is closed");
+    }
+    await this.#send(change, { ...options, withoutKey: true });
+  }
+
+  /** Removes the instance. If no node answers, this throws, and the ttl removes it. */
+  async close(options: CallOptions = {}): Promise<void> {
+    this.#isClosed = true;
+    await this.#heartbeat.stop();
+    await this.#last;
+    try {
+      await this.#quorate.delete(INSTANCE, { ...options, path: this.#path });
+    } catch (error) {
+      if (!hasCode(error, "not_found")) {
+        throw error;
+      }
+    }
+  }
+
+  #send(change: Partial<InstanceState>, options: CallOptions): Promise<void> {
+    const sent = this.#last.then(async () => {
+      const body = { ...this.#body, ...change };
+      await this.#quorate.put(INSTANCE, { ...options, path: this.#path, body });
+      this.#body = body;
+    });
+    this.#last = sent.catch(() => undefined);
+    return sent;
+  }
+}
+
+export async function* watchService(
+  quorate: Quorate,
+  service: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Instance[], void> {
+  let position: string | undefined;
+  let shown: string | undefined;
+  for (;;) {
+    const query = { healthy: "true", position, wait_ms: position === undefined ? 0 : POLL_MS } as const;
+    const answer = await patiently(
+      () => quorate.get("/v1/services/{service}", { path: { service }, query, signal }),
+      signal,
+    );
+    if (!answer) {
+      return;
+    }
+    position = answer.position;
+    const text = JSON.stringify(answer.instances);
+    if (text !== shown) {
+      shown = text;
+      yield answer.instances;
+    }
+  }
+}

@@ -1,0 +1,17 @@
+import type { Answer, AnyInput, BodyOf, Input, Method, Path } from "../calls.js";
+import { pathOf } from "../path.js";
+
+export type Transaction = BodyOf<"post", "/v1/txn">;
+export type TransactionResult = Answer<"post", "/v1/txn">;
+export type Condition = NonNullable<Transaction["if"]>[number];
+export type Operation = NonNullable<Transaction["then"]>[number];
+
+/** A write for a transaction, typed and encoded like a call of `Quorate`. */
+export function operation<M extends Exclude<Method, "get">, P extends Path<M>>(
+  method: M,
+  path: P,
+  input: Omit<Input<M, P>, "signal" | "deadlineMs" | "headers">,
+): Operation {
+  const { path: names, query, body } = input as AnyInput;
+  return { method: method.toUpperCase(), path: pathOf(path, names, query), body } as Operation;
+}

@@ -1,0 +1,87 @@
+import type { ChangeData } from "./changes.js";
+
+/** Each signature costs one HMAC of the body. Later ones in the header are ignored. */
+const SIGNATURES_MAX = 8;
+
+/** What a hook posts. `id` is its `webhook-id`, which is the same in each repetition. */
+export type Webhook = {
+  [Name in keyof ChangeData]: { id: string; type: Name; timestamp: string; position: string; room?: string } & (
+    { gone?: undefined; data: ChangeData[Name] } | { gone: true; data: Record<string, never> }
+  );
+}[keyof ChangeData];
+
+export interface VerifyOptions {
+  /** How far `webhook-timestamp` may be from this machine's clock. It limits replays. Default 5 minutes. */
+  toleranceMs?: number;
+}
+
+/** The request is not from the hook, or is too old. Answer it with 401. */
+export class WebhookError extends Error {
+  override readonly name = "WebhookError";
+}
+
+type AnyHeaders = Pick<Headers, "get"> | Readonly<Record<string, string | readonly string[] | undefined>>;
+
+/**
+ * Checks a request as Standard Webhooks says, and gives its content. `body` must be exactly what came, not JSON that was
+ * parsed and written again. `headers` are those of `fetch` or of Node's `http`.
+ */
+export async function verifyWebhook(
+  secret: string,
+  headers: AnyHeaders,
+  body: string | Uint8Array | ArrayBuffer,
+  { toleranceMs = 300_000 }: VerifyOptions = {},
+): Promise<Webhook> {
+  const secretBytes = fromBase64(secret.replace(/^whsec_/, ""));
+  if (!secretBytes?.length) {
+    throw new TypeError("secret: expected whsec_ and base64, as the hook gave it");
+  }
+  const id = header(headers, "webhook-id");
+  const timestamp = header(headers, "webhook-timestamp");
+  if (!/^\d+$/.test(timestamp) || !(Math.abs(Date.now() - Number(timestamp) * 1000) <= toleranceMs)) {
+    throw new WebhookError("webhook-timestamp is not the present time");
+  }
+  const content = bytesOf(body);
+  const signed = await new Blob([`${id}.${timestamp}.`, content]).arrayBuffer();
+  const key = await crypto.subtle.importKey("raw", secretBytes, { name: "HMAC", hash: "SHA-256" }, false, ["verify"]);
+  const signatures = header(headers, "webhook-signature")
+    .split(" ")
+    .filter((one) => one.startsWith("v1,"));
+  for (const text of signatures.slice(0, SIGNATURES_MAX)) {
+    const signature = fromBase64(text.slice("v1,".length));
+    // `verify` compares in constant time.
+    if (signature && (await crypto.subtle.verify("HMAC", key, signature, signed))) {
+      return { ...(JSON.parse(new TextDecoder().decode(content)) as Webhook), id };
+    }
+  }
+  throw new WebhookError("webhook-signature does not match");
+}
+
+function header(headers: AnyHeaders, name: string): string {
+  const value: unknown =
+    typeof headers.get === "function"
+      ? headers.get(name)
+      : Object.entries(headers).find(([key]) => key.toLowerCase() === name)?.[1];
+  if (typeof value !== "string" || value === "") {
+    throw new WebhookError(`the header ${name} is missing`);
+  }
+  return value;
+}
+
+function bytesOf(body: unknown): Uint8Array<ArrayBuffer> {
+  if (typeof body === "string") {
+    return new TextEncoder().encode(body);
+  }
+  if (body instanceof Uint8Array || body instanceof ArrayBuffer) {
+    return new Uint8Array(body.slice(0));
+  }
+  throw new TypeError("body: expected the text or bytes of the request, not parsed JSON");
+}
+
+function fromBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
+  try {
+    return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+  } catch {
+    return undefined;
+  }
+}

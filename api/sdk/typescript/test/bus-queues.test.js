@@ -1,0 +1,205 @@
+// Changes, consumer groups and hooks.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { buffer } from "node:stream/consumers";
+import { after, before, test } from "node:test";
+import { verifyWebhook } from "../dist/index.js";
+import { startCluster } from "./cluster.js";
+import { startLine } from "./line.js";
+import { all, eventually, newBus, newName, newRoom, startConsumer } from "./service.js";
+
+const SLOW = { timeout: 30_000 };
+/** Longer than a test may take: whatever comes again in time was given back or asked for again. */
+const NEVER_MS = 600_000;
+
+let cluster;
+let bus;
+
+before(async () => {
+  cluster = await startCluster({ nodes: 1, settings: ["--outgoing-allow", "127.0.0.1/32"] });
+  bus = await newBus(cluster);
+});
+
+after(() => cluster?.stop());
+
+async function newGroup(settings = {}) {
+  const name = newName();
+  const group = bus.group(name);
+  await group.set({ events: ["message"], visibility_ms: NEVER_MS, ...settings });
+  return { name, group };
+}
+
+test("changes come in order, go on from a position, and end with the signal", SLOW, async () => {
+  const { room, send } = await newRoom(bus);
+  await send("one", "two");
+  const stopping = new AbortController();
+  const options = { room, events: ["message", "edit"], signal: stopping.signal };
+  const { value: first } = await bus.changes({ ...options, position: "start" }).next();
+  assert.deepEqual([first.event, first.room, first.data.text], ["message", room, "one"]);
+
+  const rest = bus.changes({ ...options, position: first.position });
+  assert.equal((await rest.next()).value.data.text, "two");
+  const waiting = rest.next();
+  await send("three");
+  assert.equal((await waiting).value.data.text, "three");
+  const ending = rest.next();
+  stopping.abort();
+  assert.equal((await ending).done, true);
+});
+
+test("a call may wait for longer than an attempt and the deadline", SLOW, async () => {
+  const { quorate } = await newBus(cluster, { attemptMs: 500, deadlineMs: 1000 });
+  const { room } = await newRoom(bus);
+  assert.deepEqual((await quorate.get("/v1/changes", { query: { room, wait_ms: 1100 } })).changes, []);
+});
+
+test("a slow room keeps its order and holds up no other, and a stop finishes what was taken", SLOW, async (t) => {
+  const { group } = await newGroup();
+  const [slow, fast] = [await newRoom(bus), await newRoom(bus)];
+  const seen = [];
+  let goOn;
+  const gate = new Promise((resolve) => (goOn = resolve));
+  const member = startConsumer(t, group, ({ data: { text } }) => (seen.push(text), text === "slow 1" && gate));
+  await slow.send("slow 1", "slow 2");
+  await eventually(t, () => seen.length > 0);
+  for (const text of ["fast 1", "fast 2"]) {
+    await fast.send(text);
+    await eventually(t, () => seen.includes(text));
+  }
+  const stopped = member.stop();
+  goOn();
+  await stopped;
+  assert.deepEqual(seen, ["slow 1", "fast 1", "fast 2", "slow 2"]);
+  const { acked, pending } = await group.get();
+  assert.deepEqual([acked, pending, member.errors], [4, 0, []]);
+});
+
+test("the deletion of a room does not overtake its changes", SLOW, async (t) => {
+  const { group } = await newGroup({ events: ["message", "room_deleted"] });
+  const { room, send } = await newRoom(bus);
+  await send("one", "two");
+  await bus.quorate.delete("/v1/rooms/{room}", { path: { room } });
+  const seen = [];
+  startConsumer(t, group, ({ event, gone }) => seen.push(gone ? "gone" : event));
+  await eventually(t, () => seen.length === 3);
+  assert.deepEqual(seen, ["gone", "gone", "room_deleted"]);
+});
+
+test("what throws is tried again before the rest of its room, then is a dead letter", SLOW, async (t) => {
+  const { group } = await newGroup({ attempts_max: 2 });
+  await (await newRoom(bus)).send("one", "bad", "three");
+  const seen = [];
+  let isMended = false;
+  const handler = ({ data: { text }, attempt }) => {
+    seen.push(text === "bad" && !isMended ? `bad ${attempt}` : text);
+    if (text === "bad" && !isMended) {
+      throw new Error(`no\ntea ${"茶".repeat(200)}`);
+    }
+  };
+  const member = startConsumer(t, group, handler, { delayMs: () => 0 });
+  await eventually(t, () => seen.includes("three"));
+  assert.deepEqual(seen, ["one", "bad 1", "bad 2", "three"]);
+  assert.equal(member.errors.length, 2);
+  const dead = await all(group.dead());
+  assert.deepEqual(
+    dead.map(({ data, attempts, reason }) => [data.text, attempts, reason]),
+    [["bad", 2, `no tea ${"茶".repeat(83)}`]],
+  );
+  isMended = true;
+  assert.deepEqual(await group.requeue(), { requeued: 1, left: 0 });
+  await eventually(t, () => seen.includes("bad"));
+});
+
+test("a member that is too late leaves the rest of the room to the next delivery", SLOW, async (t) => {
+  const { group } = await newGroup({ visibility_ms: 500 });
+  await (await newRoom(bus)).send("one", "two");
+  const seen = [];
+  startConsumer(t, group, async ({ data: { text }, attempt }, deadline) => {
+    seen.push(text);
+    if (text === "one" && attempt === 1) {
+      await eventually(t, async () => deadline.leftMs === 0 && (await group.get()).redelivered > 0);
+      seen.push("late");
+    }
+  });
+  await eventually(t, () => seen.includes("two"));
+  assert.deepEqual(seen.slice(0, 3), ["one", "late", "one"]);
+});
+
+test("deliveries whose answer was lost come at once, even after the call's deadline", SLOW, async (t) => {
+  const { name, group } = await newGroup();
+  const { send } = await newRoom(bus);
+  const line = await startLine(cluster.urls[0]);
+  t.after(() => line.close());
+  const far = await newBus(cluster, { nodes: [line.url] });
+  // Each call ends at its first failure, as it would after a long outage.
+  const post = far.quorate.post.bind(far.quorate);
+  far.quorate.post = (path, input) => post(path, line.losesAnswers ? { ...input, deadlineMs: 100 } : input);
+  const get = far.quorate.get.bind(far.quorate);
+  far.quorate.get = (...call) => get(...call).finally(() => (line.losesAnswers = true));
+
+  await send("one");
+  const seen = [];
+  const member = startConsumer(t, far.group(name), ({ data, attempt }) => seen.push([data.text, attempt]));
+  await eventually(t, async () => member.errors.length > 0 && (await group.get()).delivered === 1);
+  line.losesAnswers = false;
+  await eventually(t, () => seen.length > 0);
+  await member.stop();
+  assert.deepEqual(seen, [["one", 1]]);
+});
+
+test("a refusal ends the loop", SLOW, async () => {
+  await assert.rejects(bus.group("nobody's").consume(assert.fail), { code: "not_found" });
+  await assert.rejects(bus.group("nobody's").consume(assert.fail, { max: 0 }), RangeError);
+});
+
+test("a group that fell behind hears what it has lost", SLOW, async (t) => {
+  const forgetful = await startCluster({
+    nodes: 1,
+    settings: ["--journal-age-max-s", "1", "--journal-changes-max", "1"],
+  });
+  t.after(() => forgetful.stop());
+  const bus = await newBus(forgetful);
+  const group = bus.group("late");
+  const { position } = await group.set({ events: ["message"] });
+  const { send } = await newRoom(bus);
+  await eventually(t, async () => {
+    await send("forgotten");
+    return bus
+      .changes({ position })
+      .next()
+      .then(
+        () => false,
+        ({ code }) => code === "position_expired",
+      );
+  });
+  const losses = [];
+  const member = startConsumer(t, group, () => undefined, { onLost: (lost) => losses.push(lost) });
+  await eventually(t, () => losses.length > 0);
+  await member.stop();
+  assert.deepEqual(Object.keys(losses[0]), ["from", "to"]);
+});
+
+test("what a hook posts passes verifyWebhook, and can be sent again", SLOW, async (t) => {
+  const requests = [];
+  const server = createServer(async (request, response) => {
+    requests.push([request.headers, await buffer(request)]);
+    response.writeHead(204).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const { room, send } = await newRoom(bus);
+  const hook = bus.hook(newName());
+  const { secret } = await hook.set({ url: `http://127.0.0.1:${server.address().port}/`, room, events: ["message"] });
+  await send("龙井");
+  await eventually(t, async () => (await all(hook.deliveries("delivered"))).length === 1);
+  const first = await verifyWebhook(secret, ...requests[0]);
+  assert.deepEqual([first.type, first.room, first.data.text], ["message", room, "龙井"]);
+
+  await hook.retry(first.position);
+  await eventually(t, () => requests.length === 2);
+  assert.equal((await verifyWebhook(secret, ...requests[1])).id, first.id);
+  await hook.delete();
+  await assert.rejects(hook.get(), { code: "not_found" });
+});
