@@ -25,14 +25,19 @@ pub(crate) fn held(budget: &Budget, response: Response) -> Result<Response, Prob
     };
     let mut share = Share::default();
     budget.take(&mut share, usize::try_from(bytes).unwrap_or(usize::MAX))?;
-    Ok(response.map(|body| {
+    Ok(holding(share, bytes, response))
+}
+
+/// The same for an answer that cannot be refused any more, and whose share was therefore taken in advance.
+pub(crate) fn holding(share: Share, bytes: u64, response: Response) -> Response {
+    response.map(|body| {
         Body::new(Held {
             body,
             piece: Bytes::new(),
             left: bytes,
             _share: share,
         })
-    }))
+    })
 }
 
 struct Held {

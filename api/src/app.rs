@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 use crate::accounts::Accounts;
 use crate::audit::Notes;
 use crate::budget::Budget;
+use crate::bus::Bus;
 use crate::config::{ApiConfig, Limits};
 use crate::feed::tails::Tails;
 use crate::files::Files;
@@ -42,6 +43,7 @@ pub(crate) struct App {
     pub(crate) inbox: Inbox,
     pub(crate) presence: Arc<Presence>,
     pub(crate) push: Push,
+    pub(crate) bus: Bus,
     pub(crate) outgoing: Outgoing,
     /// For the audit.
     pub(crate) notes: Arc<Notes>,
@@ -59,6 +61,7 @@ impl App {
             registry,
         } = config;
         let push = Push::new(&registry);
+        let bus = Bus::new(&registry);
         let metrics = Metrics::new(registry);
         Arc::new(Self {
             replica,
@@ -74,6 +77,7 @@ impl App {
             inbox: Inbox::default(),
             presence: Presence::new(),
             push,
+            bus,
             outgoing: Outgoing::new(&accounts.outgoing_allowed),
             notes: Arc::default(),
             user_rate: user_rate(&limits).map(RateLimiter::new),

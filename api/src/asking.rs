@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use http::header::HeaderValue;
 use quorate_state_machine::apply::Response as Done;
-use quorate_state_machine::{Act, Answered, Ask, Caller, Envelope, GetPosition, Position, SpaceId};
+use quorate_state_machine::{Act, Answered, Ask, Caller, Command, Envelope, GetPosition, Position, SpaceId};
 
 use crate::app::App;
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
@@ -17,6 +17,17 @@ pub(crate) struct Committed<A> {
     pub(crate) done: A,
     pub(crate) position: Position,
     pub(crate) replayed: bool,
+}
+
+impl<A> Committed<A> {
+    /// The same commit, for a part of what it has done.
+    pub(crate) fn with<B>(&self, done: B) -> Committed<B> {
+        Committed {
+            done,
+            position: self.position,
+            replayed: self.replayed,
+        }
+    }
 }
 
 impl Committed<Done> {
@@ -82,7 +93,24 @@ impl App {
 impl Call {
     /// Proposes the command and waits for its outcome.
     pub(crate) async fn write<C: Act>(&self, intent: WriteIntent, command: C) -> Result<Committed<C::Answer>, Problem> {
-        let command = command.into();
+        self.write_any(intent, command.into()).await?.answering::<C>()
+    }
+
+    /// The same after the command's own check of its values, so that bad ones cost no entry of the log.
+    pub(crate) async fn write_checked<C: Act>(
+        &self,
+        intent: WriteIntent,
+        command: C,
+    ) -> Result<Committed<C::Answer>, Problem> {
+        let mut command: Command = command.into();
+        command.check().map_err(Problem::refused)?;
+        self.write_any(intent, command).await?.answering::<C>()
+    }
+
+    async fn write_any(&self, intent: WriteIntent, command: Command) -> Result<Committed<Done>, Problem> {
+        if let Some(step) = &self.step {
+            return step.hand_over(command).await;
+        }
         let told = self.told(&command);
         let (caller, is_stranger) = (intent.caller()?, intent.is_stranger());
         let (mut envelope, options) = intent.into_envelope(self, command)?;
@@ -93,7 +121,7 @@ impl Call {
         if let (Some(told), Err(problem)) = (told, &committed) {
             self.note_refused((!is_stranger).then_some(caller), told, problem);
         }
-        committed?.answering::<C>()
+        committed
     }
 
     pub(crate) async fn read<Q: Ask>(&self, intent: ReadIntent, question: Q) -> Result<Read<Q::Answer>, Problem> {

@@ -4,6 +4,7 @@
 use quorate_client::wire::schema::NUMBER_MAX;
 use quorate_client::wire::{Attributes, NewNode};
 use quorate_state_machine::limits::{BATCH_MESSAGES_MAX, NEW_ROOM_MEMBERS_MAX};
+use quorate_state_machine::records::VALUE_BYTES_MAX;
 use quorate_state_machine::{Code, Rejection, fields, names};
 use serde_json::Value;
 
@@ -114,11 +115,7 @@ fn attributes_of(attributes: &Attributes, check: fn(&str) -> Result<(), Rejectio
             "attributes are nested at most {ATTRIBUTES_DEPTH_MAX} deep"
         )));
     }
-    if !attributes.values().all(is_exact) {
-        return Err(Problem::bad_request(
-            "attributes: a number lies between -2^53 and 2^53, so that every language can hold it",
-        ));
-    }
+    attributes.values().try_for_each(|value| exact("attributes", value))?;
     let text = serde_json::to_string(attributes).expect("a JSON object can be written");
     check(&text).map_err(Problem::refused)?;
     Ok(text)
@@ -130,6 +127,14 @@ pub(crate) fn message_attributes_size(attributes: &Attributes) -> Result<(), Pro
     match fields::message_attributes(&text) {
         Err(rejection) if rejection.code == Code::TooLarge => Err(Problem::refused(rejection)),
         _ => Ok(()),
+    }
+}
+
+fn exact(what: &str, value: &Value) -> Result<(), Problem> {
+    let why = "a number lies between -2^53 and 2^53, so that every language can hold it";
+    match is_exact(value) {
+        true => Ok(()),
+        false => Err(Problem::bad_request(format!("{what}: {why}"))),
     }
 }
 
@@ -154,6 +159,23 @@ pub(crate) fn lock_data(data: &Value) -> Result<String, Problem> {
     }
     let text = data.to_string();
     fields::lock_data(&text).map_err(Problem::refused)?;
+    Ok(text)
+}
+
+/// The same of a candidate. Its numbers are held to the contract, which those of locks never were.
+pub(crate) fn candidate_data(data: &Value) -> Result<String, Problem> {
+    let text = lock_data(data)?;
+    exact("data", data)?;
+    Ok(text)
+}
+
+/// The value of a record, as text. The command checks how deep it is.
+pub(crate) fn record_value(value: &Value) -> Result<String, Problem> {
+    let text = value.to_string();
+    if text.len() > VALUE_BYTES_MAX {
+        return Err(Problem::too_large(format!("value has at most {VALUE_BYTES_MAX} bytes")));
+    }
+    exact("value", value)?;
     Ok(text)
 }
 

@@ -18,7 +18,13 @@ pub(crate) fn encode(list: List, last: &str) -> String {
 }
 
 pub(crate) fn decode(list: List, cursor: &str) -> Result<String, Problem> {
-    let bad = || Problem::bad_request("the cursor is not one of this list");
+    let name = decode_text(list, cursor)?;
+    crate::checks::name("cursor", &name).map_err(|_| bad())?;
+    Ok(name)
+}
+
+/// The same for a list whose keys need not be names.
+pub(crate) fn decode_text(list: List, cursor: &str) -> Result<String, Problem> {
     let hex = cursor.strip_prefix(list.0).ok_or_else(bad)?;
     if hex.is_empty() || hex.len() % 2 != 0 || !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return Err(bad());
@@ -27,15 +33,16 @@ pub(crate) fn decode(list: List, cursor: &str) -> Result<String, Problem> {
         let digits = std::str::from_utf8(pair).expect("hex digits are ASCII");
         u8::from_str_radix(digits, 16).expect("two hex digits are a byte")
     });
-    let name = String::from_utf8(bytes.collect()).map_err(|_| bad())?;
-    crate::checks::name("cursor", &name).map_err(|_| bad())?;
-    Ok(name)
+    String::from_utf8(bytes.collect()).map_err(|_| bad())
+}
+
+fn bad() -> Problem {
+    Problem::bad_request("the cursor is not one of this list")
 }
 
 /// What a decoded cursor says where a number stands for the name.
 pub(crate) fn number(last: &str) -> Result<u64, Problem> {
-    last.parse()
-        .map_err(|_| Problem::bad_request("the cursor is not one of this list"))
+    last.parse().map_err(|_| bad())
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use hyper::body::Body as _;
 
 use attended::Attended;
 pub(crate) use noted::Noted;
-pub(crate) use user_rate::check as check_rate;
+pub(crate) use user_rate::{check as check_rate, check_more as check_rate_of_more};
 
 use crate::app::App;
 use crate::body::{self, Received, Streamed};
@@ -48,7 +48,7 @@ where
         socket::reveal_token(&mut parts.headers);
     }
     let rate = user_rate::of(&app, &parts, route, rule).await;
-    let attended = Attended::of(&parts, route, rule, rate);
+    let mut attended = Attended::of(&parts, route, rule, rate);
     let request_id = attended.request_id();
     let answered = AssertUnwindSafe(admit(&app, operation, &attended, parts, &mut body, handler))
         .catch_unwind()
@@ -76,6 +76,8 @@ where
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
     }
+    // A transaction has taken more than the one token.
+    attended.rate = response.extensions_mut().remove().or(attended.rate);
     attended.finish(&app, response.headers_mut());
     attended.record(&app, response.status().as_u16(), started.elapsed());
     response
@@ -133,6 +135,7 @@ where
         body: bytes,
         request_id: attended.request_id(),
         place: Mutex::new(place),
+        step: None,
     };
     let answered = handler(call).await;
     if let Some(rest) = lent.and_then(Arc::into_inner) {

@@ -151,6 +151,11 @@ pub(crate) fn attributes(text: Option<String>) -> Option<wire::Attributes> {
     text.and_then(|text| serde_json::from_str(&text).ok())
 }
 
+/// The same of any value that was stored as text.
+pub(crate) fn value(text: Option<String>) -> Option<serde_json::Value> {
+    text.and_then(|text| serde_json::from_str(&text).ok())
+}
+
 pub(crate) fn role(role: Role) -> wire::Role {
     match role {
         Role::Owner => wire::Role::Owner,

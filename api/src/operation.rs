@@ -60,6 +60,8 @@ pub(crate) struct Operation {
     pub(crate) body: Option<SchemaOf>,
     pub(crate) answers: Vec<Answer>,
     pub(crate) errors: Vec<Kind>,
+    /// It may be an operation of a transaction.
+    pub(crate) is_step: bool,
 }
 
 /// A query parameter.
@@ -142,6 +144,15 @@ pub(crate) const CURSOR: Parameter = Parameter::optional(
     "cursor",
     || json!({"type": "string", "minLength": 3, "pattern": "^[a-z]([0-9A-Fa-f]{2})+$", "format": "quorate-cursor"}),
     "`next_cursor` of the page before. Opaque; belongs to its list.",
+);
+
+/// The longest wait of a long poll. Proxies commonly cut what is silent for longer.
+pub(crate) const WAIT_MS_MAX: u64 = 60_000;
+
+pub(crate) const WAIT_MS: Parameter = Parameter::optional(
+    "wait_ms",
+    || json!({"type": "integer", "minimum": 0, "maximum": WAIT_MS_MAX, "default": 0}),
+    "Where there is nothing yet, wait so long for it.",
 );
 
 /// A seq. Whatever lies beyond the end is as far beyond as any other number.
@@ -283,6 +294,7 @@ impl Operation {
             body: None,
             answers: Vec::new(),
             errors: ALWAYS.to_vec(),
+            is_step: false,
         }
     }
 
@@ -303,6 +315,12 @@ impl Operation {
     /// More than the summary, in whole sentences.
     pub(crate) fn about(mut self, about: &'static str) -> Self {
         self.about = about;
+        self
+    }
+
+    /// For a write that may be an operation of a transaction. Its handler calls `write` once, and changes nothing else.
+    pub(crate) fn also_in_transactions(mut self) -> Self {
+        self.is_step = true;
         self
     }
 

@@ -1,9 +1,10 @@
 //! The query of a URL. A parameter that a route does not know, or one that comes twice, is an error:
 //! a misspelt `limit` must not silently mean the default.
 
+use quorate_state_machine::Position;
 use quorate_state_machine::limits::{LIMIT_DEFAULT, LIMIT_MAX};
 
-use crate::operation::{Need, Parameter};
+use crate::operation::{Need, Parameter, WAIT_MS, WAIT_MS_MAX};
 use crate::percent;
 use crate::problem::Problem;
 
@@ -59,6 +60,20 @@ impl Params {
             .and_then(|limit| u32::try_from(limit).ok())
             .filter(|limit| (1..=LIMIT_MAX).contains(limit))
             .ok_or_else(|| Problem::bad_request(format!("limit must be a number from 1 to {LIMIT_MAX}")))
+    }
+
+    /// `wait_ms` of a long poll: 0 when absent.
+    pub(crate) fn wait_ms(&self) -> Result<u64, Problem> {
+        match self.get(WAIT_MS.name).map(number) {
+            None => Ok(0),
+            Some(Some(wait_ms)) if wait_ms <= WAIT_MS_MAX => Ok(wait_ms),
+            Some(_) => Err(Problem::bad_request(format!("wait_ms is 0 to {WAIT_MS_MAX}"))),
+        }
+    }
+
+    pub(crate) fn position(&self, name: &str) -> Result<Option<Position>, Problem> {
+        let bad = |_| Problem::bad_request(format!("{name} is not one of this store"));
+        self.get(name).map(|text| text.parse().map_err(bad)).transpose()
     }
 
     pub(crate) fn flag(&self, name: &str) -> Result<bool, Problem> {

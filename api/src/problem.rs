@@ -5,7 +5,7 @@ use axum::response::Response;
 use http::StatusCode;
 use http::header::{self, HeaderName, HeaderValue};
 use quorate_client::wire::socket::SocketProblem;
-use quorate_client::wire::{LockHolder, LockWaiter};
+use quorate_client::wire::{LockHolder, QueuedWaiter};
 use quorate_state_machine::{Code, Position, Rejection};
 
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
@@ -182,7 +182,7 @@ pub(crate) struct Problem {
 #[derive(Debug, Clone, serde::Serialize, schemars::JsonSchema)]
 pub(crate) struct HeldBy {
     pub(crate) holders: Vec<LockHolder>,
-    pub(crate) queue: Vec<LockWaiter>,
+    pub(crate) queue: Vec<QueuedWaiter>,
 }
 
 /// A detail may quote what the caller sent; longer ones are cut, so that an error stays small.
@@ -287,6 +287,18 @@ impl Problem {
     pub(crate) fn with_header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.headers.push((name, value));
         self
+    }
+
+    /// Begins the detail with the part of the request that it is about.
+    pub(crate) fn about(mut self, part: &str) -> Self {
+        self.detail = format!("{part}: {}", self.detail);
+        self
+    }
+
+    pub(crate) fn is_about(&self, part: &str) -> bool {
+        self.detail
+            .strip_prefix(part)
+            .is_some_and(|rest| rest.starts_with(": "))
     }
 
     pub(crate) fn with_oldest(mut self, oldest: String) -> Self {

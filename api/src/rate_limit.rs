@@ -10,11 +10,11 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 use governor::clock::{Clock, DefaultClock, Reference};
-use governor::middleware::StateInformationMiddleware;
+use governor::middleware::{StateInformationMiddleware, StateSnapshot};
 use governor::nanos::Nanos;
 use governor::state::StateStore;
 use governor::state::keyed::ShrinkableKeyedStateStore;
-use governor::{Quota, RateLimiter as Gcra};
+use governor::{NotUntil, Quota, RateLimiter as Gcra};
 use http::header::{HeaderName, HeaderValue};
 
 /// Keys with a bucket of their own: at most some 200 bytes each, so 10 MB a table. Beyond it, full
@@ -127,7 +127,22 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
     /// Takes a token from the key's bucket, if there is one.
     pub(crate) fn check(&self, key: &K) -> Verdict {
         self.sweep_if_due();
-        match self.gcra.check_key(key) {
+        self.verdict(self.gcra.check_key(key))
+    }
+
+    /// Takes so many further tokens for a request that has taken one already: all or none, and never more than a
+    /// full bucket has. None: there is nothing to take.
+    pub(crate) fn check_more(&self, key: &K, more: u32) -> Option<Verdict> {
+        let more = NonZeroU32::new(more.min(self.rate.burst.get() - 1))?;
+        let mut verdict = self.verdict(self.gcra.check_key_n(key, more).ok()?);
+        // The next attempt takes its first token again.
+        let one = Duration::from_secs(1) / self.rate.per_s.get();
+        verdict.wait = verdict.wait.map(|wait| wait + one);
+        Some(verdict)
+    }
+
+    fn verdict(&self, checked: Result<StateSnapshot, NotUntil<C::Instant>>) -> Verdict {
+        match checked {
             Ok(state) => Verdict {
                 rate: self.rate,
                 remaining: state.remaining_burst_capacity(),
@@ -265,6 +280,21 @@ mod tests {
         clock.advance(Duration::from_millis(300));
         assert_eq!(limiter.check(&"ann").wait, None);
         assert!(limiter.check(&"ann").wait.is_some());
+    }
+
+    #[test]
+    fn a_request_that_carries_more_than_the_burst_gets_through_after_its_wait() {
+        let clock = FakeRelativeClock::default();
+        let limiter = RateLimiter::with(rate(1, 4), 10, clock.clone());
+        let attempt = || {
+            assert_eq!(limiter.check(&"ann").wait, None);
+            limiter.check_more(&"ann", 100).unwrap()
+        };
+        limiter.check(&"ann");
+        clock.advance(attempt().wait.unwrap());
+        let through = attempt();
+        assert_eq!((through.wait, through.remaining), (None, 0));
+        assert_eq!(limiter.check_more(&"ann", 0), None);
     }
 
     #[test]

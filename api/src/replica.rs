@@ -48,6 +48,11 @@ pub trait Replica: Send + Sync + 'static {
         false
     }
 
+    /// Whether there is an outgoing hook. By default there is none, and nothing is posted.
+    fn has_hooks(&self) -> bool {
+        false
+    }
+
     /// This node's search index. By default it has none.
     fn search(&self) -> Option<Search> {
         None

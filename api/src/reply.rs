@@ -8,7 +8,7 @@ use quorate_state_machine::{MessageRef, Position};
 use serde::Serialize;
 
 use crate::asking::{Committed, header as position_header};
-use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
+use crate::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION};
 use crate::message;
 use crate::problem::Problem;
 
@@ -54,6 +54,17 @@ pub(crate) fn plain(status: StatusCode, body: impl Into<Body>) -> Response {
         .headers_mut()
         .insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response
+}
+
+/// Server-Sent Events.
+pub(crate) fn events(body: Body) -> Response {
+    plain(StatusCode::OK, body)
+        .with(
+            header::CONTENT_TYPE,
+            HeaderValue::from_static("text/event-stream; charset=utf-8"),
+        )
+        // nginx would otherwise collect events until its buffer is full.
+        .with(X_ACCEL_BUFFERING, HeaderValue::from_static("no"))
 }
 
 /// 304, with the `Cache-Control` that its 200 would have.

@@ -16,6 +16,7 @@ use crate::params::{Params, number};
 use crate::places::{Class, Place};
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, WriteOptions};
+use crate::step::Step;
 use crate::{accounts, checks, fingerprint, headers, json, percent, token};
 
 /// What is kept of a request's time for its answer's way: a tenth, at most this.
@@ -32,6 +33,8 @@ pub(crate) struct Call {
     pub(crate) request_id: String,
     /// Its place among the requests at work; none for probes. Held to exchange it, never across an await.
     pub(crate) place: Mutex<Option<Place>>,
+    /// There if it is an operation of a transaction, which then proposes its command.
+    pub(crate) step: Option<Step>,
 }
 
 /// What every write says beside its command.
@@ -94,17 +97,17 @@ impl Call {
 
     /// A name in the path.
     pub(crate) fn name(&self, wanted: &str) -> Result<String, Problem> {
-        let name = percent::decode(self.segment(wanted).as_bytes())
-            .ok_or_else(|| Problem::bad_request(format!("the {wanted} in the path is not percent-encoded UTF-8")))?;
-        checks::name(wanted, &name)?;
-        Ok(name)
+        name_in_path(wanted, self.segment(wanted))
+    }
+
+    /// Any text in the path.
+    pub(crate) fn text(&self, wanted: &str) -> Result<String, Problem> {
+        text_in_path(wanted, self.segment(wanted))
     }
 
     /// A seq in the path: what is no number is 400; a number that is no message is a later 404.
     pub(crate) fn seq(&self, wanted: &str) -> Result<Seq, Problem> {
-        number(self.segment(wanted))
-            .map(Seq)
-            .ok_or_else(|| Problem::bad_request(format!("the {wanted} in the path must be a number")))
+        seq_in_path(wanted, self.segment(wanted))
     }
 
     /// A node's id in the path, with the same rule.
@@ -227,6 +230,23 @@ impl Call {
     pub(crate) fn path_and_query(&self) -> &str {
         self.parts.uri.path_and_query().map_or("/", |both| both.as_str())
     }
+}
+
+pub(crate) fn text_in_path(what: &str, segment: &str) -> Result<String, Problem> {
+    percent::decode(segment.as_bytes())
+        .ok_or_else(|| Problem::bad_request(format!("the {what} in the path is not percent-encoded UTF-8")))
+}
+
+pub(crate) fn name_in_path(what: &str, segment: &str) -> Result<String, Problem> {
+    let name = text_in_path(what, segment)?;
+    checks::name(what, &name)?;
+    Ok(name)
+}
+
+pub(crate) fn seq_in_path(what: &str, segment: &str) -> Result<Seq, Problem> {
+    number(segment)
+        .map(Seq)
+        .ok_or_else(|| Problem::bad_request(format!("the {what} in the path must be a number")))
 }
 
 /// Counted from here, not from the first byte: a body on a slow line takes nothing from it. A little of it is kept,

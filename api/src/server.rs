@@ -195,7 +195,7 @@ impl Server {
             self.cut.cancel();
             self.connections.wait().await;
         }
-        tokio::join!(audit::finish(&self.app), self.app.push.finish());
+        tokio::join!(audit::finish(&self.app), self.app.push.finish(), self.app.bus.finish());
     }
 }
 

@@ -118,6 +118,11 @@ pub(crate) fn feed_slow_consumer(frames: &mut BytesMut, last: Option<Position>) 
     frame(frames, "slow_consumer", last, &data);
 }
 
+/// A comment, which readers skip.
+pub(crate) fn keep_alive(frames: &mut BytesMut) {
+    frames.extend_from_slice(b": keep-alive\n\n");
+}
+
 fn frame(frames: &mut BytesMut, event: &str, id: Option<Position>, data: &impl Serialize) {
     written_frame(frames, event, id, &json(data));
 }

@@ -8,6 +8,7 @@ use quorate_state_machine::TokenHash;
 /// Says what it is, to people and to programs that look for secrets where none should be.
 const PREFIX: &str = "qst_";
 const PASSWORD_PREFIX: &str = "qpt_";
+const INCOMING_PREFIX: &str = "qih_";
 const BYTES: usize = 32;
 
 /// A new session's token, as its holder keeps it.
@@ -18,6 +19,11 @@ pub(crate) fn new() -> String {
 /// A token to set a new password with.
 pub(crate) fn for_password() -> String {
     with_prefix(PASSWORD_PREFIX)
+}
+
+/// The token in the URL of an incoming hook.
+pub(crate) fn for_incoming() -> String {
+    with_prefix(INCOMING_PREFIX)
 }
 
 fn with_prefix(prefix: &str) -> String {

@@ -10,7 +10,7 @@ use crate::operation::Rule;
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 use crate::rate_limit::Verdict;
-use crate::{known, sign_in};
+use crate::{bus, known, sign_in};
 
 /// What `RateLimit` calls the limit of a user's requests.
 pub(super) const USER_POLICY: &str = "user";
@@ -24,7 +24,7 @@ pub(super) async fn of(app: &App, parts: &Parts, route: &str, rule: Rule) -> Opt
     }
     let limiter = app.user_rate.as_ref()?;
     // Its handler counts it, once it knows whose link it is.
-    if link::is_in(route, parts.uri.query()) {
+    if link::is_in(route, parts.uri.query()) || route == bus::INCOMING_ROUTE {
         return None;
     }
     Some(limiter.check(&known::rate_key(app, &parts.headers).await?))
@@ -46,4 +46,15 @@ pub(crate) fn check(app: &App, key: Option<&RateKey>) -> Result<(), Problem> {
         (Some(limiter), Some(key)) => keep_to(app, limiter.check(key)),
         _ => Ok(()),
     }
+}
+
+/// The same for a request that carries so many `more`. The verdict belongs among the extensions of the answer.
+pub(crate) async fn check_more(app: &App, parts: &Parts, more: u32) -> Result<Option<Verdict>, Problem> {
+    let Some(limiter) = &app.user_rate else {
+        return Ok(None);
+    };
+    let key = known::rate_key(app, &parts.headers).await;
+    let verdict = key.and_then(|key| limiter.check_more(&key, more));
+    verdict.map_or(Ok(()), |verdict| keep_to(app, verdict))?;
+    Ok(verdict)
 }

@@ -340,6 +340,8 @@ impl Index {
             | Touched::Invitation { .. }
             | Touched::Files
             | Touched::Report { .. }
+            | Touched::Named { .. }
+            | Touched::Queues
             | Touched::Audit => {}
         }
     }

@@ -14,7 +14,7 @@ use crate::problem::Kind;
 
 const ABOUT: &str = "A replicated chat store. Every node serves every request. Fields that have no value are absent, \
                      never null; requests with unknown fields are refused, answers may gain some. A path that is not \
-                     listed is 404, a method that is not is 405 with `Allow`. docs/API.md says it in prose.";
+                     listed is 404, a method that is not is 405 with `Allow`. docs/API.md and docs/BUS.md say it in prose.";
 
 pub(super) fn of(operations: &[Arc<Operation>]) -> Value {
     let mut writer = Writer {
@@ -82,6 +82,9 @@ impl Writer {
         if !operation.about.is_empty() {
             written["description"] = operation.about.into();
         }
+        if operation.is_step {
+            written["x-quorate-in-transactions"] = true.into();
+        }
         if operation.rule != Rule::Probe {
             // Either is enough: the token, or in open mode nothing.
             written["security"] = json!([{"session": []}, {}]);
@@ -122,8 +125,8 @@ impl Writer {
             .into_iter()
             .map(|parameter| {
                 let mut key = key_of(&parameter);
-                // A name in the query may mean something else to a later operation, as `before` does to a search.
-                if parameter["in"] == "query" && self.parameters.get(&key).is_some_and(|first| *first != parameter) {
+                // A name may mean something else to a later operation, as `before` does to a search.
+                if parameter["in"] != "header" && self.parameters.get(&key).is_some_and(|first| *first != parameter) {
                     key = format!("{key}-of-{}", operation.id);
                 }
                 share(&mut self.parameters, "parameters", &key, parameter)

@@ -27,13 +27,15 @@ pub(super) fn routes(table: Table) -> Table {
                 .about("By its sender, root and admins. The earlier text stays readable among the revisions.")
                 .merge_patch::<wire::Edit>()
                 .entity::<wire::Message>()
-                .errors(&[Code::Conflict, Code::Invalid]),
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             edit,
         )
         .add(
             Operation::delete(ONE, "redactMessage", "Take a message's content away")
                 .about("By its sender, the room's owners and moderators, root and admins. The seq stays, the texts go.")
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             redact,
         )
         .add(

@@ -47,7 +47,8 @@ pub(super) fn routes(table: Table) -> Table {
                 )
                 .json::<wire::NewIdentity>()
                 .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             add,
         )
         .add(
@@ -59,7 +60,8 @@ pub(super) fn routes(table: Table) -> Table {
             .about("His sessions go on.")
             .query(&[ISSUER, SUBJECT])
             .errors(&[Code::Forbidden, Code::Conflict])
-            .no_content(),
+            .no_content()
+            .also_in_transactions(),
             remove,
         )
 }

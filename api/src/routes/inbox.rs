@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use http::{HeaderValue, StatusCode, header};
+use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
 use quorate_state_machine::{
     Caller, Code, GetSummaries, GetSummary, ListInvitations, Position, Revision, RoomId, UserId, WhoAmI,
@@ -14,11 +14,11 @@ use super::Table;
 use super::moderation::shown_invitation;
 use super::presence::PRESENCE;
 use crate::cursor::{self, List};
-use crate::header_names::{LAST_EVENT_ID, X_ACCEL_BUFFERING, X_LEVEL};
+use crate::header_names::{LAST_EVENT_ID, X_LEVEL};
 use crate::inbox::subscription::Start;
 use crate::inbox::written::Written;
 use crate::inbox::{Reader, problem, recent, run};
-use crate::operation::{Operation, Parameter};
+use crate::operation::{Operation, Parameter, WAIT_MS};
 use crate::params::{Params, number};
 use crate::places::Class;
 use crate::presence::find;
@@ -29,8 +29,6 @@ use crate::request::Call;
 use crate::{checks, headers, shown};
 
 const LIST: List = List('o');
-/// Longer would be cut by what lies between client and node.
-const WAIT_MS_MAX: u64 = 60_000;
 
 const ROOM: Parameter = Parameter::optional(
     "room",
@@ -41,11 +39,6 @@ const POSITION: Parameter = Parameter::optional(
     "position",
     || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
     "Everything behind it; without it, from now on.",
-);
-const WAIT_MS: Parameter = Parameter::optional(
-    "wait_ms",
-    || json!({"type": "integer", "minimum": 0, "maximum": WAIT_MS_MAX, "default": 0}),
-    "Where there is nothing yet, wait so long for it.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -209,17 +202,9 @@ async fn follower(call: &Call, params: &Params, given: Option<Position>) -> Resu
     })
 }
 
-fn position(params: &Params) -> Result<Option<Position>, Problem> {
-    let parse = |text: &str| {
-        text.parse()
-            .map_err(|_| Problem::bad_request("position is not one of this store"))
-    };
-    params.get("position").map(parse).transpose()
-}
-
 pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let given = position(&params)?;
+    let given = params.position(POSITION.name)?;
     let resumed = headers::position(&call.parts.headers, &LAST_EVENT_ID)?;
     let Follower {
         caller,
@@ -240,25 +225,15 @@ pub(super) async fn stream(call: Call) -> Result<Response, Problem> {
     };
     let body = run::stream(&call.app, start, place).await;
     let body = body.map_err(|trouble| problem(trouble, call.path_and_query()))?;
-    Ok(reply::plain(StatusCode::OK, body)
-        .with(
-            header::CONTENT_TYPE,
-            HeaderValue::from_static("text/event-stream; charset=utf-8"),
-        )
-        // nginx would otherwise collect events until its buffer is full.
-        .with(X_ACCEL_BUFFERING, HeaderValue::from_static("no"))
+    Ok(reply::events(body)
         .with(X_LEVEL, HeaderValue::from_static(level))
         .with_position(position))
 }
 
 pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let given = position(&params)?;
-    let wait_ms = match params.get("wait_ms").map(number) {
-        None => 0,
-        Some(Some(wait_ms)) if wait_ms <= WAIT_MS_MAX => wait_ms,
-        Some(_) => return Err(Problem::bad_request(format!("wait_ms is 0 to {WAIT_MS_MAX}"))),
-    };
+    let given = params.position(POSITION.name)?;
+    let wait_ms = params.wait_ms()?;
     let Follower {
         caller,
         user,

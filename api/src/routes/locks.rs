@@ -1,4 +1,4 @@
-//! Locks: acquire (and wait), renew, release, look.
+//! Locks: acquire (and wait), renew, release, break, look, follow.
 
 use std::time::{Duration, Instant};
 
@@ -6,34 +6,42 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
 use quorate_client::wire::schema::NUMBER_MAX;
-use quorate_state_machine::apply::{Acquired, LockHeld, LockWaiting};
+use quorate_state_machine::apply::{Acquired, LockHeld, LockWaiting, Renewed};
 use quorate_state_machine::{
-    AcquireLock, Caller, Code, FencingToken, GetLock, ListLocks, Listed, Lock, LockWaiter, Position, Rejection,
-    ReleaseLock, RenewLock, fields,
+    AcquireLock, BreakLock, Caller, Code, FencingToken, GetFullLock, ListFullLocks, Listed, Position, Rejection,
+    ReleaseLock, RenewLock, ShareLock, Topic, WaiterId, fields,
 };
 use serde_json::json;
 
 use super::{Table, page_of, with_next_link};
 use crate::asking::{Committed, header, latest};
-use crate::checks;
 use crate::cursor::{self, List};
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
-use crate::operation::{Need, Operation, Parameter};
+use crate::operation::{Operation, Parameter};
 use crate::params::{Params, number};
 use crate::problem::{HeldBy, Kind, Problem};
 use crate::replica::{Level, ReadOptions};
 use crate::reply::{self, With};
-use crate::request::Call;
+use crate::request::{Call, WriteIntent};
 use crate::waiting::{self, Decided, Ended, Waiter};
+use crate::watching::{self, Subject};
+use crate::{checks, shown, sse};
 
-const TOKEN: Parameter = Parameter {
-    need: Need::Required,
-    ..Parameter::optional(
-        "token",
-        || json!({"type": "integer", "minimum": 0, "maximum": NUMBER_MAX}),
-        "The fencing token of the grant.",
-    )
-};
+const TOKEN: Parameter = Parameter::optional(
+    "token",
+    || json!({"type": "integer", "minimum": 0, "maximum": NUMBER_MAX}),
+    "The fencing token of the grant. Needed unless `force=true`.",
+);
+const FORCE: Parameter = Parameter::optional(
+    "force",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "`true`: end all holders. For admins and services; it needs `reason`.",
+);
+const REASON: Parameter = Parameter::optional(
+    "reason",
+    || json!({"type": "string", "minLength": 1, "maxLength": 256}),
+    "Why the lock is broken. Its holders are told.",
+);
 const LIST: List = List('l');
 
 pub(super) fn routes(table: Table) -> Table {
@@ -41,7 +49,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Locks")
         .add(
-            Operation::read("/v1/locks", "listLocks", "List the locks").list::<wire::LockList>(),
+            Operation::read("/v1/locks", "listLocks", "List the locks").list::<wire::LockStatusList>(),
             list,
         )
         .add(
@@ -53,27 +61,36 @@ pub(super) fn routes(table: Table) -> Table {
                 )
                 .json::<wire::AcquireLock>()
                 .answers::<wire::HeldLock>(200)
-                .errors(&[Code::LockHeld]),
+                .errors(&[Code::LockHeld, Code::Conflict])
+                .also_in_transactions(),
             acquire,
         )
         .add(
             Operation::read(ONE, "getLock", "Show who holds a lock, and who waits for it")
-                .moving_entity::<wire::Lock>(),
+                .moving_entity::<wire::LockStatus>(),
             get,
         )
         .add(
-            Operation::delete(ONE, "releaseLock", "Give a lock back")
-                .query(&[TOKEN])
-                .errors(&[Code::Forbidden])
-                .no_content(),
+            Operation::delete(ONE, "releaseLock", "Give a lock back, or break it")
+                .query(&[TOKEN, FORCE, REASON])
+                .errors(&[Code::Forbidden, Code::Conflict])
+                .no_content()
+                .also_in_transactions(),
             release,
         )
         .add(
             Operation::post("/v1/locks/{lock}/renew", "renewLock", "Hold a lock for longer")
                 .json::<wire::RenewLock>()
                 .errors(&[Code::Forbidden])
-                .answers::<wire::HeldLock>(200),
+                .answers::<wire::HeldLock>(200)
+                .also_in_transactions(),
             renew,
+        )
+        .add(
+            Operation::read("/v1/locks/{lock}/stream", "streamLock", "Follow a lock")
+                .about(watching::ABOUT)
+                .events::<wire::events::LockEvents>(),
+            stream,
         )
 }
 
@@ -91,11 +108,21 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
         .and_then(|()| fields::lock_ttl_ms(ttl_ms))
         .and_then(|()| fields::lock_wait_ms(wait_ms))
         .map_err(Problem::refused)?;
-    if mode == Some(wire::LockMode::Shared) {
-        return Err(Problem::bad_request("mode: shared locks are not built yet"));
-    }
+    let mode = mode.unwrap_or_default();
     let intent = call.write_intent()?;
     let lock = call.name("lock")?;
+    let mut command = AcquireLock {
+        lock: lock.clone(),
+        owner: owner.clone(),
+        ttl_ms,
+        wait_ms,
+        data,
+        waiter: WaiterId(rand::random()),
+        home: call.app.replica.status().home,
+    };
+    if call.step.is_some() {
+        return acquire_as_step(&call, intent, mode, command).await;
+    }
     let intent = intent.authenticated(&call).await?;
     if wait_ms > 0 {
         call.waiting()?;
@@ -104,16 +131,8 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
     let deadline = intent.deadline() + Duration::from_millis(wait_ms);
     let caller = intent.caller()?;
     let mut waiter = Waiter::new(&call, &lock, intent.has_key(), intent.deadline());
-    let command = AcquireLock {
-        lock: lock.clone(),
-        owner: owner.clone(),
-        ttl_ms,
-        wait_ms,
-        data,
-        waiter: waiter.id(),
-        home: call.app.replica.status().home,
-    };
-    let committed = match call.write(intent, command).await {
+    command.waiter = waiter.id();
+    let committed = match ask(&call, intent, mode, command).await {
         Ok(committed) => committed,
         Err(problem) if problem.is_outcome_unknown() => {
             waiter.unsettled();
@@ -135,6 +154,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
             waiter.answered();
             return held(
                 &lock,
+                mode,
                 &Committed {
                     done,
                     position,
@@ -159,6 +179,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
                     };
                     held(
                         &lock,
+                        mode,
                         &Committed {
                             done,
                             position,
@@ -186,6 +207,38 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
     }
 }
 
+/// Nobody waits, so there is nobody to give up: what the transaction takes stays with its other changes.
+async fn acquire_as_step(
+    call: &Call,
+    intent: WriteIntent,
+    mode: wire::LockMode,
+    command: AcquireLock,
+) -> Result<Response, Problem> {
+    if command.wait_ms > 0 {
+        call.only_alone("a wait for a lock")?;
+    }
+    let (lock, deadline) = (command.lock.clone(), intent.deadline());
+    match ask(call, intent, mode, command).await {
+        Ok(committed) => match committed.done.clone() {
+            Acquired::Held(done) => held(&lock, mode, &committed.with(done)),
+            Acquired::Waiting(_) => Err(Problem::internal("a transaction waits for a lock", true)),
+        },
+        Err(problem) => Err(with_held_by(call, &lock, problem, deadline).await),
+    }
+}
+
+async fn ask(
+    call: &Call,
+    intent: WriteIntent,
+    mode: wire::LockMode,
+    asked: AcquireLock,
+) -> Result<Committed<Acquired>, Problem> {
+    match mode {
+        wire::LockMode::Exclusive => call.write(intent, asked).await,
+        wire::LockMode::Shared => call.write(intent, ShareLock { asked }).await,
+    }
+}
+
 /// The wait has ended, and he does not have the lock.
 async fn over(call: &Call, lock: &str, position: Position, replayed: bool, deadline: Instant) -> Problem {
     let detail = format!("the lock \"{lock}\" is held, and the wait is over");
@@ -204,7 +257,7 @@ async fn with_held_by(call: &Call, lock: &str, problem: Problem, deadline: Insta
     if !problem.is_lock_held() {
         return problem;
     }
-    let query = GetLock { lock: lock.to_owned() };
+    let query = GetFullLock { lock: lock.to_owned() };
     let options = ReadOptions {
         deadline,
         level: Level::Local,
@@ -217,7 +270,7 @@ async fn with_held_by(call: &Call, lock: &str, problem: Problem, deadline: Insta
         .map(|read| read.map(|read| read.answer))
     {
         Ok(Ok(Ok(lock))) => {
-            let wire::Lock { holders, queue, .. } = shown_lock(lock, call.app.replica.status().elapsed_ms);
+            let wire::LockStatus { holders, queue, .. } = shown::lock(lock, call.app.replica.status().elapsed_ms);
             problem.with_held_by(HeldBy { holders, queue })
         }
         _ => problem,
@@ -234,11 +287,15 @@ pub(super) async fn renew(call: Call) -> Result<Response, Problem> {
         token: FencingToken(token),
         ttl_ms,
     };
-    held(&lock, &call.write(intent, command).await?)
+    let committed = call.write(intent, command).await?;
+    match committed.done.clone() {
+        Renewed::Exclusive(done) => held(&lock, wire::LockMode::Exclusive, &committed.with(done)),
+        Renewed::Shared(shared) => held(&lock, wire::LockMode::Shared, &committed.with(shared.held)),
+    }
 }
 
 /// The answer to whoever holds the lock now.
-fn held(lock: &str, committed: &Committed<LockHeld>) -> Result<Response, Problem> {
+fn held(lock: &str, mode: wire::LockMode, committed: &Committed<LockHeld>) -> Result<Response, Problem> {
     let LockHeld {
         owner,
         token,
@@ -248,7 +305,7 @@ fn held(lock: &str, committed: &Committed<LockHeld>) -> Result<Response, Problem
         lock: lock.to_owned(),
         owner: owner.clone(),
         token: token.0,
-        mode: wire::LockMode::Exclusive,
+        mode,
         expires_in_ms: *expires_in_ms,
     };
     Ok(reply::json(StatusCode::OK, &held)?.with_commit(committed))
@@ -256,10 +313,19 @@ fn held(lock: &str, committed: &Committed<LockHeld>) -> Result<Response, Problem
 
 pub(super) async fn release(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
-    let token = token_of(&params)?;
     let intent = call.write_intent_of(&params)?;
     let lock = call.name("lock")?;
-    let committed = call.write(intent, ReleaseLock { lock, token }).await?;
+    let committed = match (params.flag(FORCE.name)?, params.get(REASON.name)) {
+        (false, None) => {
+            let token = token_of(&params)?;
+            call.write(intent, ReleaseLock { lock, token }).await?
+        }
+        (true, Some(reason)) if params.get(TOKEN.name).is_none() => {
+            let reason = reason.to_owned();
+            call.write_checked(intent, BreakLock { lock, reason }).await?
+        }
+        _ => return Err(Problem::bad_request("give either token, or force=true with a reason")),
+    };
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
@@ -277,8 +343,8 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let intent = call.read_intent(&params)?;
     let lock = call.name("lock")?;
-    let read = call.read(intent, GetLock { lock }).await?;
-    let lock = shown_lock(read.answer, call.app.replica.status().elapsed_ms);
+    let read = call.read(intent, GetFullLock { lock }).await?;
+    let lock = shown::lock(read.answer, call.app.replica.status().elapsed_ms);
     Ok(reply::json(StatusCode::OK, &lock)?
         .with_etag(lock.rev)
         .with_position(read.position))
@@ -288,37 +354,29 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let (after, limit) = page_of(&params, LIST)?;
     let intent = call.read_intent(&params)?;
-    let read = call.read(intent, ListLocks { after, limit }).await?;
+    let read = call.read(intent, ListFullLocks { after, limit }).await?;
     let Listed { items, next } = read.answer;
     let now_ms = call.app.replica.status().elapsed_ms;
-    let list = wire::LockList {
-        locks: items.into_iter().map(|lock| shown_lock(lock, now_ms)).collect(),
+    let list = wire::LockStatusList {
+        locks: items.into_iter().map(|lock| shown::lock(lock, now_ms)).collect(),
         next_cursor: next.map(|last| cursor::encode(LIST, &last)),
     };
     let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
     Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
 }
 
-/// At a time of the replicated clock. That time may be behind what the state has (an answer of another
-/// moment) or ahead of it (while there is no leader): no span is negative.
-fn shown_lock(lock: Lock, now_ms: u64) -> wire::Lock {
-    let holder = lock.holder.map(|holder| wire::LockHolder {
-        owner: holder.owner,
-        token: holder.token.0,
-        expires_in_ms: holder.expires_ms.saturating_sub(now_ms),
-        data: holder.data.and_then(|text| serde_json::from_str(&text).ok()),
-    });
-    let waiter = |waiter: LockWaiter| wire::LockWaiter {
-        owner: waiter.owner,
-        waiting_ms: now_ms.saturating_sub(waiter.asked_ms),
+async fn stream(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let lock = call.name("lock")?;
+    let subject = Subject {
+        topic: Topic::lock(&lock),
+        absent: Some(sse::json(&shown::unknown_lock(&lock))),
+        question: GetFullLock { lock },
+        event: "lock",
+        shown: |lock, now_ms| {
+            let lock = shown::lock(lock, now_ms);
+            (lock.rev, sse::json(&lock))
+        },
     };
-    wire::Lock {
-        lock: lock.lock,
-        mode: wire::LockMode::Exclusive,
-        holders: holder.into_iter().collect(),
-        queue: lock.queue.into_iter().map(waiter).collect(),
-        waiters: u64::from(lock.waiters),
-        last_token: lock.last_token.0,
-        rev: lock.rev.0,
-    }
+    watching::stream(&call, intent, subject).await
 }

@@ -32,13 +32,15 @@ pub(super) fn routes(table: Table) -> Table {
                 .optional_json::<wire::PutMember>()
                 .entity::<wire::Member>()
                 .created::<wire::Member>()
-                .errors(&[Code::Conflict, Code::Invalid]),
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             put,
         )
         .add(
             Operation::delete(ONE, "removeMember", "Remove a member, or leave")
                 .no_content()
-                .errors(&[Code::Conflict]),
+                .errors(&[Code::Conflict])
+                .also_in_transactions(),
             remove,
         )
 }

@@ -43,7 +43,8 @@ pub(super) fn routes(table: Table) -> Table {
                 .about("With a `client_id` it may be repeated safely for as long as the message lives.")
                 .json::<wire::Post>()
                 .created::<wire::Sent>()
-                .errors(&[Code::Invalid]),
+                .errors(&[Code::Invalid])
+                .also_in_transactions(),
             send,
         )
         .add(
@@ -62,7 +63,8 @@ pub(super) fn routes(table: Table) -> Table {
             .about("`sender` and `sent_at` are for root and admins, for imports; the sender must exist.")
             .json::<wire::PostBatch>()
             .answers::<wire::SentBatch>(201)
-            .errors(&[Code::Invalid]),
+            .errors(&[Code::Invalid])
+            .also_in_transactions(),
             send_batch,
         )
         .add(

@@ -1,13 +1,18 @@
-//! Which path leads where. Paths, names and codes are those of docs/API.md.
+//! Which path leads where. Paths, names and codes are those of docs/API.md and docs/BUS.md.
 
 mod backup;
+mod changes;
 mod cluster;
+mod consumers;
 mod description;
 mod edits;
+mod elections;
 mod files;
 mod health;
+mod hooks;
 mod identities;
 mod inbox;
+mod incoming;
 mod locks;
 mod members;
 mod messages;
@@ -22,12 +27,15 @@ mod pins;
 mod presence;
 mod reactions;
 mod receipts;
+mod records;
 mod rooms;
 mod search;
+mod services;
 mod sessions;
 mod socket;
 mod stream;
 mod threads;
+mod txn;
 mod user_data;
 mod users;
 
@@ -48,7 +56,7 @@ use crate::problem::{Kind, Problem};
 use crate::replica::SharedReplica;
 use crate::reply::With;
 use crate::request::Call;
-use crate::{cors, front, percent};
+use crate::{cors, front, percent, step};
 
 /// The whole HTTP interface of a node as one function from request to answer.
 ///
@@ -64,6 +72,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(crate::presence::run(Arc::downgrade(&app)));
         runtime.spawn(crate::push::sender::run(Arc::downgrade(&app)));
+        runtime.spawn(crate::bus::run(Arc::downgrade(&app)));
         runtime.spawn(crate::audit::run(Arc::downgrade(&app)));
     }
     let mut table = Table::new(app);
@@ -93,6 +102,15 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     table = socket::routes(table);
     table = search::routes(table);
     table = locks::routes(table);
+    table = changes::routes(table);
+    table = consumers::routes(table);
+    table = hooks::routes(table);
+    table = incoming::routes(table);
+    table = elections::routes(table);
+    table = services::routes(table);
+    table = records::routes(table);
+    // After all routes that a transaction may have.
+    table = txn::routes(table);
     table = cluster::routes(table);
     table = nodes::routes(table);
     table = backup::routes(table);
@@ -111,6 +129,8 @@ struct Table {
     tag: &'static str,
     description: Arc<Description>,
     operations: Vec<Arc<Operation>>,
+    /// Those that may be in a transaction.
+    steps: Vec<step::Route>,
 }
 
 impl Table {
@@ -121,6 +141,7 @@ impl Table {
             tag: "",
             description: Arc::default(),
             operations: Vec::new(),
+            steps: Vec::new(),
         }
     }
 
@@ -140,6 +161,10 @@ impl Table {
             ..operation
         });
         let method = MethodFilter::try_from(operation.method.clone()).expect("the constructors give usual methods");
+        if operation.is_step {
+            self.steps
+                .push(step::Route::new(Arc::clone(&operation), handler.clone()));
+        }
         self.router = self.router.route(
             operation.path,
             on(method, endpoint(&self.app, Arc::clone(&operation), handler)),

@@ -34,13 +34,15 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(INVITATION, "invite", "Invite somebody to a room")
                 .about("He comes in with `putMember`, or declines with `uninvite`. For those who may add members.")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             invite,
         )
         .add(
             Operation::delete(INVITATION, "uninvite", "Take an invitation back, or decline it")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             uninvite,
         )
         .add(
@@ -61,13 +63,15 @@ pub(super) fn routes(table: Table) -> Table {
                 )
                 .optional_json::<wire::NewBan>()
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             ban,
         )
         .add(
             Operation::delete(BAN, "unban", "Lift a ban")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             unban,
         )
         .add(
@@ -80,7 +84,8 @@ pub(super) fn routes(table: Table) -> Table {
                 .about("It goes on by itself, also after a failover; `listRedactions` says how far it is.")
                 .json::<wire::NewRedactions>()
                 .accepted()
-                .errors(&[Code::Conflict, Code::Invalid]),
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             redact_all,
         )
         .add(
@@ -96,7 +101,8 @@ pub(super) fn routes(table: Table) -> Table {
             )
             .json::<wire::NewReport>()
             .accepted()
-            .errors(&[Code::Conflict]),
+            .errors(&[Code::Conflict])
+                .also_in_transactions(),
             report,
         )
         .add(
@@ -110,7 +116,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::delete("/v1/reports/{report}", "closeReport", "Close a report that is dealt with")
                 .segment::<wire::schema::Rev>("report", "The number of the report.")
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             close_report,
         )
 }

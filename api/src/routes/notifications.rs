@@ -40,14 +40,16 @@ pub(super) fn routes(table: Table) -> Table {
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .json::<wire::PushTarget>()
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             put,
         )
         .add(
             Operation::delete(PUSH, "deleteDevice", "Stop notifications to a device")
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             |call| set(call, None),
         )
         .add(
@@ -59,7 +61,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(SETTINGS, "putNotifications", "Choose what the caller is notified of")
                 .json::<wire::NotificationSettings>()
                 .errors(&[Code::Forbidden, Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             put_settings,
         )
 }

@@ -23,20 +23,23 @@ pub(super) fn routes(table: Table) -> Table {
                 .about("It is made if there is none: 201.")
                 .entity::<wire::Room>()
                 .created::<wire::Room>()
-                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid]),
+                .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             direct,
         )
         .add(
             Operation::put(BLOCKED, "block", "Block a user")
                 .about("He can neither write to the caller directly, nor invite or mention him.")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             block,
         )
         .add(
             Operation::delete(BLOCKED, "unblock", "Block a user no longer")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             unblock,
         )
         .add(
@@ -52,7 +55,8 @@ pub(super) fn routes(table: Table) -> Table {
             )
             .json::<wire::RoomSettings>()
             .errors(&[Code::Conflict])
-            .no_content(),
+            .no_content()
+            .also_in_transactions(),
             settings,
         )
 }

@@ -31,13 +31,15 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(ONE, "pinMessage", "Pin a message")
                 .about("By the room's owners and moderators. A message that is redacted is pinned no longer.")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             pin,
         )
         .add(
             Operation::delete(ONE, "unpinMessage", "Unpin a message")
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             unpin,
         )
 }

@@ -33,14 +33,16 @@ pub(super) fn routes(table: Table) -> Table {
                 )
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             react,
         )
         .add(
             Operation::delete(ONE, "unreact", "Take back a reaction")
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             unreact,
         )
 }

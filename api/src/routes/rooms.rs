@@ -47,7 +47,8 @@ pub(super) fn routes(table: Table) -> Table {
                 .about("The creator is its owner, except root, who is never a member.")
                 .json::<wire::NewRoom>()
                 .created::<wire::Room>()
-                .errors(&[Code::AlreadyExists, Code::Conflict, Code::Invalid]),
+                .errors(&[Code::AlreadyExists, Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             create,
         )
         .add(
@@ -66,7 +67,8 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::patch(ONE, "updateRoom", "Change a room")
                 .merge_patch::<RoomPatch>()
                 .entity::<wire::Room>()
-                .errors(&[Code::Conflict, Code::Invalid]),
+                .errors(&[Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             patch,
         )
         .add(

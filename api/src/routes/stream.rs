@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::response::Response;
-use http::{HeaderValue, StatusCode, header};
+use http::HeaderValue;
 use quorate_client::wire;
 use quorate_state_machine::planted::{Bug, is_planted};
 use quorate_state_machine::{GetChanges, GetRoom, Position, RoomChanges, RoomCursor, Seq};
 
 use super::Table;
 use crate::feed::{FIRST_ITEMS, Feed};
-use crate::header_names::{LAST_EVENT_ID, X_ACCEL_BUFFERING, X_LEVEL};
+use crate::header_names::{LAST_EVENT_ID, X_LEVEL};
 use crate::headers;
 use crate::operation::Operation;
 use crate::places::Class;
@@ -79,13 +79,7 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         place,
     }
     .start(first);
-    Ok(reply::plain(StatusCode::OK, body)
-        .with(
-            header::CONTENT_TYPE,
-            HeaderValue::from_static("text/event-stream; charset=utf-8"),
-        )
-        // nginx would otherwise collect events until its buffer is full.
-        .with(X_ACCEL_BUFFERING, HeaderValue::from_static("no"))
+    Ok(reply::events(body)
         .with(X_LEVEL, HeaderValue::from_static(level))
         .with_position(position))
 }

@@ -34,14 +34,16 @@ pub(super) fn routes(table: Table) -> Table {
                 .segment::<wire::schema::Name>("name", KEY)
                 .json::<wire::NewData>()
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             put,
         )
         .add(
             Operation::delete(ONE, "deleteData", "Delete what the caller keeps under a key")
                 .segment::<wire::schema::Name>("name", KEY)
                 .errors(&[Code::Conflict])
-                .no_content(),
+                .no_content()
+                .also_in_transactions(),
             delete,
         )
 }

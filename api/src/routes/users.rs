@@ -51,7 +51,8 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
                 )
                 .json::<wire::NewUser>()
                 .created::<wire::User>()
-                .errors(&[Code::Forbidden, Code::AlreadyExists]),
+                .errors(&[Code::Forbidden, Code::AlreadyExists])
+                .also_in_transactions(),
             create,
         )
         .add(
@@ -69,7 +70,8 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
                 .about("Only admins and root give a `role`. A user with another name is found by both.")
                 .merge_patch::<UserPatch>()
                 .entity::<wire::User>()
-                .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid]),
+                .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
+                .also_in_transactions(),
             patch,
         )
         .add(
@@ -102,6 +104,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
             return Err(Problem::bad_request("password: an account of your own needs one"));
         }
         true => {
+            call.only_alone("a sign-up")?;
             let SignIn { intent: as_root, .. } = call.admit_sign_in(call.sign_in()?).await?;
             let from = call.app.sign_ins.check(&call.parts, &user)?;
             (as_root.with_key_of(&intent, &user), Some(from))
@@ -256,6 +259,7 @@ async fn hashed(
     let Some(password) = password else {
         return Ok((intent, None));
     };
+    call.only_alone("a password")?;
     // A hash is dear: nobody gets one who is not even a user.
     let mut intent = intent.authenticated(call).await?;
     if intent.has_key() {

@@ -18,6 +18,9 @@ use crate::memory::MemoryReplica;
 /// Where the document stands for references in it.
 const URL: &str = "http://quorate/openapi.json";
 
+/// The schemas that list the events of a stream.
+const EVENTS: [&str; 4] = ["RoomEvents", "FeedEvents", "LockEvents", "ElectionEvents"];
+
 static CONTRACT: OnceLock<Contract> = OnceLock::new();
 
 struct Contract {
@@ -79,7 +82,7 @@ fn json_answers(document: &Value) -> Vec<String> {
         .filter(|(_, media_type)| media_type.ends_with("json"))
         .map(|(place, media_type)| format!("{place}/content/{}/schema", escape(media_type)))
         .chain([frames("client"), frames("server")])
-        .chain(["RoomEvents", "FeedEvents"].into_iter().flat_map(|events| {
+        .chain(EVENTS.into_iter().flat_map(|events| {
             let names = document["components"]["schemas"][events]["properties"]
                 .as_object()
                 .unwrap();
@@ -189,7 +192,7 @@ fn data_of(events: &str, event: &str) -> String {
     format!("/components/schemas/{events}/properties/{event}")
 }
 
-/// The same of an event, which is one of `RoomEvents` or `FeedEvents`.
+/// The same of an event, which is in one of [`EVENTS`].
 pub(crate) async fn check_event(events: &str, event: &str, data: &Value) {
     let (contract, place) = (contract().await, data_of(events, event));
     assert!(

@@ -13,7 +13,7 @@ use crate::caller::{Node, Reply, in_time};
 use crate::memory::MemoryReplica;
 use crate::sockets::{Served, read_to_end};
 
-const DEPLOY: &str = "/v1/locks/deploy";
+pub(crate) const DEPLOY: &str = "/v1/locks/deploy";
 
 async fn acquire(node: &Node, owner: &str, wait_ms: u64, key: Option<&str>) -> Reply {
     let body = json!({"owner": owner, "ttl_ms": 5000, "wait_ms": wait_ms});
@@ -27,21 +27,21 @@ async fn token(node: &Node, owner: &str) -> u64 {
         .unwrap()
 }
 
-async fn release(node: &Node, token: u64) -> Reply {
+pub(crate) async fn release(node: &Node, token: u64) -> Reply {
     node.ask("DELETE", &format!("{DEPLOY}?token={token}"), &[]).await
 }
 
-async fn shown(node: &Node) -> Value {
+pub(crate) async fn shown(node: &Node) -> Value {
     node.get(DEPLOY).await.expect(200).json()
 }
 
-fn owners(list: &Value) -> Vec<&str> {
+pub(crate) fn owners(list: &Value) -> Vec<&str> {
     let items = list.as_array().unwrap().iter();
     items.map(|item| item["owner"].as_str().unwrap()).collect()
 }
 
 /// Until so many wait for the lock.
-async fn until_waiting(replica: &MemoryReplica, waiters: u32) {
+pub(crate) async fn until_waiting(replica: &MemoryReplica, waiters: u32) {
     in_time(async {
         while replica.waiters("deploy") != waiters {
             tokio::task::yield_now().await;
@@ -71,7 +71,7 @@ async fn a_lock_from_its_grant_to_its_release() {
     assert_eq!(read.header("x-quorate-position"), granted.header("x-quorate-position"));
     assert_eq!(
         lock,
-        json!({"lock": "deploy", "mode": "exclusive", "queue": [], "waiters": 0, "last_token": token,
+        json!({"lock": "deploy", "mode": "exclusive", "holder_count": 1, "queue": [], "waiters": 0, "last_token": token,
                "rev": lock["rev"],
                "holders": [{"owner": "ann", "token": token, "expires_in_ms": 3800,
                             "data": {"a": [null], "b": 1}}]})
@@ -109,7 +109,10 @@ async fn who_is_refused_hears_who_holds_the_lock_and_who_waits() {
             problem["holders"],
             json!([{"owner": "ann", "token": token, "expires_in_ms": 3500}])
         );
-        assert_eq!(problem["queue"], json!([{"owner": "bob", "waiting_ms": 500}]));
+        assert_eq!(
+            problem["queue"],
+            json!([{"owner": "bob", "waiting_ms": 500, "mode": "exclusive"}])
+        );
         assert_eq!(
             (&problem["retryable"], &problem["outcome"]),
             (&json!(true), &json!("not_applied"))
@@ -530,7 +533,7 @@ async fn bad_input_changes_nothing() {
         r#"{"owner":"a","ttl_ms":"1000"}"#,
         r#"{"owner":"a","ttl_ms":1000,"wait_ms":3600001}"#,
         r#"{"owner":"a","ttl_ms":1000,"wait_ms":null}"#,
-        r#"{"owner":"a","ttl_ms":1000,"mode":"shared"}"#,
+        r#"{"owner":"a","ttl_ms":1000,"mode":"both"}"#,
         r#"{"owner":"a","ttl_ms":1000,"mode":"Exclusive"}"#,
         r#"{"owner":"a","ttl_ms":1000,"mode":null}"#,
         r#"{"owner":"a","ttl_ms":1000,"data":null}"#,

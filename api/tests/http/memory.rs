@@ -18,7 +18,7 @@ use quorate_state_machine::query::standing;
 use quorate_state_machine::{
     Answered, Ask, Caller, Command, Conditions, EntryMeta, Envelope, Epoch, GetLock, GetPosition, Home, Lock, Memory,
     MemoryView, NewLife, Outcome, Overlay, Position, Query, Question, RaiseVersion, Revision, RunId, SpaceId, Tick,
-    Topic, VERSION_MAX, apply, audit, journal, push, query,
+    Topic, VERSION_MAX, apply, audit, hooks, journal, push, query,
 };
 use tokio::sync::{broadcast, watch};
 use tokio_util::sync::CancellationToken;
@@ -47,7 +47,7 @@ pub(crate) struct MemoryReplica {
     /// How many answers wait.
     pub(crate) answers_waiting: AtomicUsize,
     whispers: broadcast::Sender<Bytes>,
-    /// Notifications are sent. Off at first: the sender would take the faults that are meant for requests.
+    /// Notifications and hooks are sent. Off at first: their senders would take the faults that are meant for requests.
     pub(crate) notifies: AtomicBool,
     /// The options of every write and read, as the replica got them.
     pub(crate) writes: Mutex<Vec<(Envelope, WriteOptions)>>,
@@ -335,6 +335,10 @@ impl Replica for MemoryReplica {
 
     fn has_devices(&self) -> bool {
         self.notifies.load(Ordering::Relaxed) && push::has_devices(&self.state(), SpaceId::MAIN).unwrap()
+    }
+
+    fn has_hooks(&self) -> bool {
+        self.notifies.load(Ordering::Relaxed) && hooks::has_hooks(&self.state(), SpaceId::MAIN).unwrap()
     }
 
     fn watch(&self, topic: Topic) -> watch::Receiver<u64> {

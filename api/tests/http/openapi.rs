@@ -1,5 +1,5 @@
 //! The interface's description of itself agrees with what is there: the routes, the answers, the
-//! errors, and docs/API.md. That every answer of every test is as the document says is `contract`'s.
+//! errors, docs/API.md and docs/BUS.md. That every answer of every test is as the document says is `contract`'s.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,7 @@ use crate::caller::Node;
 use crate::contract;
 
 const API_MD: &str = include_str!("../../../docs/API.md");
+const BUS_MD: &str = include_str!("../../../docs/BUS.md");
 
 /// Method, path and what the document says of them.
 pub(crate) fn operations(document: &Value) -> Vec<(String, &str, &Value)> {
@@ -140,8 +141,8 @@ async fn the_routes_are_those_of_the_document() {
 }
 
 /// `GET /v1/rooms/{room}` and the like, as they begin a line of a block of code.
-fn routes_of_api_md() -> BTreeSet<(String, String)> {
-    let lines = API_MD.lines().filter_map(|line| {
+fn routes_of_the_docs() -> BTreeSet<(String, String)> {
+    let lines = API_MD.lines().chain(BUS_MD.lines()).filter_map(|line| {
         let (methods, rest) = line.split_once(' ')?;
         let path = rest.trim_start().split([' ', '[', '?']).next()?;
         path.starts_with('/').then_some((methods, path))
@@ -154,18 +155,21 @@ fn routes_of_api_md() -> BTreeSet<(String, String)> {
 }
 
 #[tokio::test]
-async fn api_md_has_the_same_routes() {
+async fn the_docs_have_the_same_routes() {
     let document = contract::document().await;
-    let written = routes_of_api_md();
+    let written = routes_of_the_docs();
     let mut described = BTreeSet::new();
     for (method, path, _) in operations(document) {
         // Said in words: the same routes are there under /api.
         described.insert((method, path.replacen("/api/", "/v1/", 1)));
     }
     let missing: Vec<_> = described.difference(&written).collect();
-    assert!(missing.is_empty(), "not in docs/API.md: {missing:?}");
+    assert!(
+        missing.is_empty(),
+        "neither in docs/API.md nor in docs/BUS.md: {missing:?}"
+    );
     let invented: Vec<_> = written.difference(&described).collect();
-    assert!(invented.is_empty(), "in docs/API.md, and no routes: {invented:?}");
+    assert!(invented.is_empty(), "in the docs, and no routes: {invented:?}");
     assert!(API_MD.contains("`/api/users`"));
 }
 
@@ -325,6 +329,51 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
         ("GET", "/v1/locks?limit=1", None, 200),
         ("POST", "/v1/locks/deploy/renew", Some(json!({"token": TOKEN})), 200),
         ("DELETE", "/v1/locks/deploy?token=TOKEN", None, 204),
+        ("GET", "/v1/changes?position=start&limit=1000", None, 200),
+        ("PUT", "/v1/consumers/g", Some(json!({"position": "start"})), 200),
+        ("POST", "/v1/consumers/g/next", None, 200),
+        ("POST", "/v1/consumers/g/ack", Some(json!({"ids": ["1-1"]})), 204),
+        ("POST", "/v1/consumers/g/nack", Some(json!({"ids": ["1-1"]})), 204),
+        ("GET", "/v1/consumers/g/dead", None, 200),
+        ("POST", "/v1/consumers/g/dead/requeue", None, 200),
+        ("GET", "/v1/consumers/g", None, 200),
+        ("GET", "/v1/consumers", None, 200),
+        ("DELETE", "/v1/consumers/g", None, 204),
+        (
+            "PUT",
+            "/v1/hooks/h",
+            Some(json!({"url": "https://hook.invalid/a"})),
+            200,
+        ),
+        ("GET", "/v1/hooks/h/deliveries", None, 200),
+        ("GET", "/v1/hooks/h", None, 200),
+        ("GET", "/v1/hooks", None, 200),
+        ("DELETE", "/v1/hooks/h", None, 204),
+        ("POST", "/v1/rooms/hall/incoming", Some(json!({"name": "i"})), 201),
+        ("GET", "/v1/rooms/hall/incoming", None, 200),
+        ("DELETE", "/v1/rooms/hall/incoming/i", None, 204),
+        (
+            "PUT",
+            "/v1/elections/e/candidates/a",
+            Some(json!({"ttl_ms": 1000})),
+            200,
+        ),
+        ("GET", "/v1/elections/e", None, 200),
+        ("DELETE", "/v1/elections/e/candidates/a", None, 204),
+        (
+            "PUT",
+            "/v1/services/s/a",
+            Some(json!({"address": "a.invalid:80", "ttl_ms": 1000})),
+            200,
+        ),
+        ("GET", "/v1/services/s", None, 200),
+        ("GET", "/v1/services", None, 200),
+        ("DELETE", "/v1/services/s/a", None, 204),
+        ("PUT", "/v1/records/c/k", Some(json!({"value": null})), 200),
+        ("GET", "/v1/records/c/k", None, 200),
+        ("GET", "/v1/records/c?prefix=", None, 200),
+        ("DELETE", "/v1/records/c/k", None, 204),
+        ("POST", "/v1/txn", Some(json!({"then": []})), 200),
         ("GET", "/v1/cluster", None, 200),
         (
             "POST",
@@ -388,14 +437,18 @@ async fn every_route_answers_as_it_says() {
     let mut rest = operations(document);
     rest.retain(|(method, path, _)| !asked.contains(&(method.as_str(), path)));
     // Neither a stream nor a socket ends, a session is ended by its own token, and root has neither feed nor receipts: `stream`,
-    // `websocket`, `sessions` and `inbox` have their tests, whose answers are held against the document too.
+    // `websocket`, `sessions`, `inbox` and the files of the bus have their tests, whose answers are held against the document too.
     let rest: Vec<_> = rest.iter().map(|(_, path, _)| *path).collect();
     assert_eq!(
         rest,
         [
+            "/in/{token}",
             "/v1/direct/{user}",
+            "/v1/elections/{election}/stream",
             "/v1/files/{file}",
             "/v1/files/{file}/link",
+            "/v1/hooks/{hook}/deliveries/{id}/retry",
+            "/v1/locks/{lock}/stream",
             "/v1/me/blocked/{user}",
             "/v1/me/blocked/{user}",
             "/v1/me/devices/{device}/push",

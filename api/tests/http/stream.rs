@@ -55,9 +55,11 @@ impl Stream {
         assert_eq!(response.headers()["x-quorate-level"], level);
         let position = response.headers()["x-quorate-position"].to_str().unwrap().to_owned();
         Self {
-            events: match path.starts_with("/v1/rooms/") {
-                true => "RoomEvents",
-                false => "FeedEvents",
+            events: match path.split('/').nth(2) {
+                Some("rooms") => "RoomEvents",
+                Some("locks") => "LockEvents",
+                Some("elections") => "ElectionEvents",
+                _ => "FeedEvents",
             },
             position,
             body: response.into_body(),
@@ -74,12 +76,23 @@ impl Stream {
         in_time(self.next_untimed()).await
     }
 
-    async fn next_untimed(&mut self) -> Option<Event> {
+    /// The next event or comment, as it is written.
+    pub(crate) async fn frame(&mut self) -> Option<String> {
         while !self.received.contains("\n\n") {
             let piece = self.body.frame().await?.unwrap().into_data().unwrap();
             self.received.push_str(std::str::from_utf8(&piece).unwrap());
         }
         let (frame, rest) = self.received.split_once("\n\n").unwrap();
+        let frame = frame.to_owned();
+        self.received = rest.to_owned();
+        Some(frame)
+    }
+
+    async fn next_untimed(&mut self) -> Option<Event> {
+        let mut frame = self.frame().await?;
+        while frame.starts_with(':') {
+            frame = self.frame().await?;
+        }
         let field = |name: &str| {
             let values: Vec<&str> = frame.lines().filter_map(|line| line.strip_prefix(name)).collect();
             assert!(values.len() <= 1, "{frame}");
@@ -91,7 +104,6 @@ impl Stream {
             id: field("id: "),
             data,
         };
-        self.received = rest.to_owned();
         contract::check_event(self.events, &event.event, &event.data).await;
         Some(event)
     }

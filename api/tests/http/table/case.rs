@@ -218,6 +218,7 @@ fn filled(text: &str, world: &World) -> String {
         .replace("TOKEN", &world.held.to_string())
         .replace("SESSION", &world.session_number.to_string())
         .replace("FILE", &world.file)
+        .replace("DELIVERY", &world.delivery)
         .replace("RESET", &world.password_token)
         .replace("REPORT", &world.report.to_string())
         .replace("LATE", &world.late.to_string());
@@ -226,6 +227,8 @@ fn filled(text: &str, world: &World) -> String {
         text = text.replace("MEMBERS1001", &names.join(","));
     }
     text = text.replace("MESSAGES1001", &[r#"{"text":"t"}"#; 1001].join(","));
+    let operation = r#"{"method":"PUT","path":"/v1/rooms/hall/messages/1/pin"}"#;
+    text = text.replace("OPERATIONS129", &[operation; 129].join(","));
     while let Some((before, after)) = text.split_once('X') {
         let digits = after.len() - after.trim_start_matches(|c: char| c.is_ascii_digit()).len();
         let (count, after) = after.split_at(digits);

@@ -36,7 +36,7 @@ pub(super) fn cases(route: &Route, world: &World) -> Vec<Case> {
         let used = route.sound.clone().header("idempotency-key", USED);
         cases.push(Case::new(422, "idempotency_mismatch", used));
     }
-    if route.pattern.contains("{room}") {
+    if route.pattern.contains("{room}") && !route.pattern.contains("/incoming") {
         cases.push(Case::new(403, "banned", route.sound.clone().by("mallory")));
     }
     cases.extend(replica(route));
@@ -66,7 +66,10 @@ fn query(route: &Route) -> Vec<Case> {
     for (_, name) in route.parameters.iter().filter(|(place, _)| *place == "query") {
         let values: &[&str] = match *name {
             "level" => &["strong", "", "Local"],
-            "redirect" | "verbose" | "all" | "public" => &["yes", "1"],
+            "redirect" | "verbose" | "all" | "public" | "healthy" | "force" => &["yes", "1"],
+            "limit" if route.pattern == "/v1/changes" => &["0", "1001", "-1", "ten", "1.0", ""],
+            "events" => &["tea", "message,", ""],
+            "state" => &["dead", ""],
             "limit" => &["0", "501", "-1", "ten", "1.0", ""],
             "width" | "height" => &["0", "2049", "-1", ""],
             "link" => &["x", "1.1", ""],
@@ -80,7 +83,8 @@ fn query(route: &Route) -> Vec<Case> {
             "order" => &["oldest", ""],
             "q" if route.pattern == "/v1/search" => &[""],
             "q" => &["tea"],
-            "issuer" | "subject" => &[""],
+            "issuer" | "subject" | "reason" => &[""],
+            "prefix" => &["%ff"],
             "wait_ms" => &["x", "-1", "60001", ""],
             // They may be there twice.
             "presence" => {
@@ -112,12 +116,16 @@ fn query(route: &Route) -> Vec<Case> {
 }
 
 fn path(route: &Route) -> Vec<Case> {
-    let long = "x".repeat(129);
+    let (long, longer) = ("x".repeat(129), "x".repeat(257));
     let names = ["%zz", "%ff", "a%20b", "a%2Fb", "e%CC%81", &long];
     let segments: Vec<&str> = route.sound.path().split('/').collect();
     let mut cases = Vec::new();
     for (n, segment) in route.pattern.split('/').enumerate() {
         let values: &[&str] = match segment {
+            "{key}" if route.pattern.starts_with("/v1/records/") => &["%zz", "%ff", &longer],
+            "{id}" if route.pattern.starts_with("/v1/elections/") => &names,
+            "{id}" if route.pattern.starts_with("/v1/hooks/") => &["1", "1.1", "one", "%zz"],
+            "{election}" | "{service}" | "{instance}" | "{collection}" | "{group}" | "{hook}" => &names,
             "{user}" | "{room}" | "{lock}" | "{key}" | "{name}" | "{device}" | "{backup}" => &names,
             "{seq}" | "{id}" | "{session}" | "{report}" | "{piece}" => &["one", "-1", "1.5", "%31"],
             "{file}" => &["abc", "%zz", "0123456789ABCDEF0123456789ABCDEF"],
@@ -225,7 +233,8 @@ fn body(route: &Route) -> Vec<Case> {
         if name != "data" && name != "value" {
             cases.push(bad(with(name, json!([1]))));
         }
-        if schema.get("x-merge-patch").is_none() {
+        let is_a_value = name == "value" && route.pattern.starts_with("/v1/records/");
+        if schema.get("x-merge-patch").is_none() && !is_a_value {
             cases.push(bad(with(name, Value::Null)));
         }
     }
@@ -347,6 +356,10 @@ fn conditions(route: &Route, world: &World) -> Vec<Case> {
         "/v1/users/{user}/sessions",
         "/v1/users/{user}/password",
         "/v1/rooms",
+        // These have no revision.
+        "/v1/txn",
+        "/v1/rooms/{room}/incoming",
+        "/v1/rooms/{room}/incoming/{name}",
     ]
     .contains(&route.pattern);
     if !creates {

@@ -90,7 +90,10 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
     }
     match (route.method.as_str(), route.pattern, code) {
         ("GET", pattern, "forbidden")
-            if pattern.contains("{room}") && !pattern.ends_with("/bans") && !pattern.ends_with("/invitations") =>
+            if pattern.contains("{room}")
+                && !["/bans", "/invitations", "/incoming"]
+                    .iter()
+                    .any(|end| pattern.ends_with(end)) =>
         {
             Some("who may not read is not_a_member")
         }
@@ -133,9 +136,29 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         ("GET", "/v1/overview" | "/v1/stream" | "/v1/sync" | "/v1/unread", "conflict") => {
             Some("only below cluster version 4")
         }
+        ("PUT" | "DELETE", "/v1/locks/{lock}", "conflict") => Some("only below cluster version 4"),
+        ("GET", "/v1/locks/{lock}/stream", "not_found") => Some("a lock that is not there is shown as free"),
+        (_, pattern, "conflict") if is_named_freely(pattern) => Some("only below cluster version 4"),
+        (_, pattern, "not_a_member" | "banned") if pattern.contains("/incoming") => {
+            Some("who is no owner is forbidden")
+        }
+        (_, pattern, "conflict") if is_of_queues(pattern) => Some("only below cluster version 4, and at a bound"),
+        ("GET", "/v1/records/{collection}/{key}", "not_found") => None,
+        ("GET" | "PUT", pattern, "not_found") if is_named_freely(pattern) => {
+            Some("what is not there is empty, or made")
+        }
         ("GET", "/readyz", "shutting_down") => Some("only a server with sockets ends; `sockets` has it"),
         _ => None,
     }
+}
+
+/// Elections, services and collections need not be made first.
+fn is_named_freely(pattern: &str) -> bool {
+    matches!(pattern.split('/').nth(2), Some("elections" | "services" | "records"))
+}
+
+fn is_of_queues(pattern: &str) -> bool {
+    pattern.contains("/incoming") || matches!(pattern.split('/').nth(2), Some("changes" | "consumers" | "hooks"))
 }
 
 async fn cases(world: &World) -> Vec<Case> {

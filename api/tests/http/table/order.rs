@@ -147,7 +147,9 @@ async fn of_such_a_flaw_and_one_that_is_the_routes_own() {
         let (pattern, _) = contract::route_of(document, &row.ask.target).unwrap();
         let is_its = |route: &&Route| route.pattern == pattern && route.method == row.ask.method;
         let route = routes.iter().find(is_its).unwrap();
-        for flaw in FLAWS.iter().filter(|flaw| flaw.is_of(route)) {
+        // What is about a whole transaction is checked before its operations are.
+        let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
+        for flaw in FLAWS.iter().filter(|flaw| flaw.is_of(route) && !is_early(flaw)) {
             if let Some(told) = first((flaw.status, flaw.code), (row.status, row.code)) {
                 hold(&bench, (flaw.put)(row.ask.clone()), told).await;
             }

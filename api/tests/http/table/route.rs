@@ -29,7 +29,10 @@ pub(super) struct Route {
 pub(super) async fn routes(world: &World) -> Vec<Route> {
     let document = contract::document().await;
     let sound = parse(include_str!("sound.txt"), false, world);
-    let routes = operations(document).into_iter().map(|(method, pattern, operation)| {
+    let mut operations = operations(document);
+    // It has no caller and takes any body, so little of the table holds for it. `incoming` has its tests.
+    operations.retain(|(_, pattern, _)| *pattern != "/in/{token}");
+    let routes = operations.into_iter().map(|(method, pattern, operation)| {
         let of_this = |case: &&super::case::Case| {
             case.ask.method == method
                 && contract::route_of(document, &case.ask.target).is_some_and(|(route, _)| route == pattern)
@@ -113,7 +116,7 @@ impl Route {
 
     /// It waits until the node reflects a position.
     pub(super) fn takes_positions(&self) -> bool {
-        self.gives(410, "position_expired")
+        self.is_read() && self.gives(410, "position_expired")
     }
 
     pub(super) fn is_sign_in(&self) -> bool {

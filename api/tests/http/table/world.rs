@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quorate_api::{Accounts, ApiConfig};
+use quorate_state_machine::consumers::{Queue, Runner, TakeDeliveries};
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
@@ -36,6 +37,8 @@ pub(super) struct World {
     pub(super) report: u64,
     /// The id of a text of ann's that nothing names.
     pub(super) file: String,
+    /// The id of a pending delivery of the hook `crm`.
+    pub(super) delivery: String,
 }
 
 /// The same for all tests of a process: it is only looked at, and copied.
@@ -65,6 +68,7 @@ impl World {
             json!({"user": "eve"}),
             json!({"user": "chief"}),
             json!({"user": "mallory"}),
+            json!({"user": "bot"}),
             json!({"user": "full", "attributes": long}),
         ] {
             node.post("/v1/users", body).await.expect(201);
@@ -114,6 +118,8 @@ impl World {
         let release = format!("/v1/locks/free?token={free}");
         done(&node, "ann", "DELETE", &release, Value::Null).await;
 
+        let delivery = furnish_bus(&node).await;
+
         let theme = json!({"value": {"dark": true}});
         done(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
         // As much as fits: 16 times 64 KiB, with the quotation marks.
@@ -155,7 +161,7 @@ impl World {
         let (ended, _) = sign_in(&Node::over(node.replica.clone(), config)).await;
         node.replica.advance(1000);
 
-        for who in ["", "ann", "bob", "eve", "full", "chief", "mallory"] {
+        for who in ["", "ann", "bob", "eve", "full", "chief", "mallory", "bot"] {
             let mut headers = vec![("idempotency-key", USED)];
             headers.extend((!who.is_empty()).then_some(("x-quorate-user", who)));
             let asked = node.ask("DELETE", "/v1/users/nobody-else", &headers).await;
@@ -170,9 +176,39 @@ impl World {
             held,
             late,
             report,
+            delivery,
             file: file["id"].as_str().unwrap().to_owned(),
         }
     }
+}
+
+/// `bot` is a service, and banned from the room `full`. Gives the id of a delivery; these nodes post none.
+async fn furnish_bus(node: &Node) -> String {
+    done(node, "", "PATCH", "/v1/users/bot", json!({"role": "service"})).await;
+    let instance = json!({"address": "a.invalid:80", "ttl_ms": 3_600_000});
+    for (who, path, body) in [
+        ("", "/v1/consumers/mailer", json!({})),
+        ("", "/v1/hooks/crm", json!({"url": "https://hook.invalid/a"})),
+        ("", "/v1/rooms/full/bans/bot", Value::Null),
+        (
+            "ann",
+            "/v1/elections/billing/candidates/a",
+            json!({"ttl_ms": 3_600_000}),
+        ),
+        ("bot", "/v1/services/orders/a", instance),
+        ("bot", "/v1/records/stock/tea", json!({"value": 12})),
+    ] {
+        done(node, who, "PUT", path, body).await;
+    }
+    done(node, "ann", "POST", "/v1/rooms/den/incoming", json!({"name": "builds"})).await;
+    node.replica.apply_at_once([Command::TakeDeliveries(TakeDeliveries {
+        queue: Queue::hook("crm"),
+        max: 1,
+        taker: 1,
+        runner: Some(Runner { term: 1, run: 1 }),
+    })]);
+    let pending = done(node, "", "GET", "/v1/hooks/crm/deliveries", Value::Null).await;
+    pending["deliveries"][0]["id"].as_str().unwrap().to_owned()
 }
 
 async fn done(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {

@@ -1,0 +1,149 @@
+//! Records: JSON values under a collection and a key.
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_client::wire::schema::{Name, RecordKey};
+use quorate_state_machine::records::{self, KEY_BYTES_MAX};
+use quorate_state_machine::{Ask, Code, DeleteRecord, GetRecord, ListRecords, Listed, PutRecord, Record};
+use serde_json::json;
+
+use super::{Table, with_next_link};
+use crate::cursor::{self, List};
+use crate::operation::{CURSOR, Need, Operation, Parameter};
+use crate::problem::Problem;
+use crate::reply::{self, With};
+use crate::request::Call;
+use crate::{checks, headers};
+
+const LIST: List = List('k');
+const PREFIX: Parameter = Parameter {
+    need: Need::MayBeEmpty,
+    ..Parameter::optional(
+        "prefix",
+        || json!({"type": "string", "maxLength": KEY_BYTES_MAX}),
+        "Only the keys that begin with this.",
+    )
+};
+
+pub(super) fn routes(table: Table) -> Table {
+    const ONE: &str = "/v1/records/{collection}/{key}";
+    let in_collection = |operation: Operation| {
+        operation
+            .segment::<Name>("collection", "The collection's name, percent-encoded.")
+            .segment::<RecordKey>("key", "The record's key, percent-encoded.")
+            .errors(&[Code::Forbidden])
+    };
+    table
+        .section("Records")
+        .add(
+            in_collection(Operation::put(ONE, "putRecord", "Make a record, or replace it"))
+                .about("For admins and services. Every write has a new revision, also one of the same value.")
+                .json::<wire::PutRecord>()
+                .entity::<wire::Record>()
+                .errors(&[Code::Conflict])
+                .also_in_transactions(),
+            put,
+        )
+        .add(
+            in_collection(Operation::read(ONE, "getRecord", "Read a record")).entity::<wire::Record>(),
+            get,
+        )
+        .add(
+            in_collection(Operation::delete(ONE, "deleteRecord", "Delete a record"))
+                .no_content()
+                .errors(&[Code::Conflict])
+                .also_in_transactions(),
+            delete,
+        )
+        .add(
+            in_collection(Operation::read(
+                "/v1/records/{collection}",
+                "listRecords",
+                "List a collection",
+            ))
+            .about("By key. A page is one consistent state.")
+            .query(&[PREFIX])
+            .list::<wire::RecordList>(),
+            list,
+        )
+}
+
+fn path(call: &Call) -> Result<(String, String), Problem> {
+    let (collection, key) = (call.text("collection")?, call.text("key")?);
+    records::check_path(&collection, &key).map_err(Problem::refused)?;
+    Ok((collection, key))
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let wire::PutRecord { value, ttl_ms } = call.json()?;
+    let value = checks::record_value(&value)?;
+    let intent = call.write_intent()?;
+    let (collection, key) = path(&call)?;
+    let command = PutRecord {
+        collection,
+        key,
+        value,
+        ttl_ms,
+    };
+    let committed = call.write_checked(intent, command).await?;
+    let record = shown(committed.done.clone(), call.app.replica.status().elapsed_ms);
+    Ok(reply::json(StatusCode::OK, &record)?
+        .with_etag(record.rev)
+        .with_commit(&committed))
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let intent = call.read_intent(&call.params()?)?;
+    let (collection, key) = path(&call)?;
+    let read = call.read(intent, GetRecord { collection, key }).await?;
+    let rev = read.answer.rev.0;
+    // With a ttl, what is shown changes under the same revision.
+    let response = match read.answer.ttl.is_none() && headers::has_revision(&call.parts.headers, rev) {
+        true => reply::unchanged(),
+        false => reply::json(
+            StatusCode::OK,
+            &shown(read.answer, call.app.replica.status().elapsed_ms),
+        )?,
+    };
+    Ok(response.with_etag(rev).with_position(read.position))
+}
+
+async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let (collection, key) = path(&call)?;
+    let committed = call.write(intent, DeleteRecord { collection, key }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let after = params.get(CURSOR.name).map(|cursor| cursor::decode_text(LIST, cursor));
+    let asked = ListRecords {
+        collection: call.name("collection")?,
+        prefix: params.get(PREFIX.name).unwrap_or_default().to_owned(),
+        after: after.transpose()?,
+        limit: params.limit()?,
+    };
+    asked.check().map_err(Problem::refused)?;
+    let read = call.read(call.read_intent(&params)?, asked).await?;
+    let Listed { items, next } = read.answer;
+    let now_ms = call.app.replica.status().elapsed_ms;
+    let list = wire::RecordList {
+        records: items.into_iter().map(|record| shown(record, now_ms)).collect(),
+        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+fn shown(record: Record, now_ms: u64) -> wire::Record {
+    wire::Record {
+        collection: record.collection,
+        key: record.key,
+        // It was checked before it was stored.
+        value: serde_json::from_str(&record.value).unwrap_or_default(),
+        rev: record.rev.0,
+        expires_in_ms: record.ttl.map(|ttl| ttl.left_ms(now_ms)),
+    }
+}

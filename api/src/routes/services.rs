@@ -1,0 +1,188 @@
+//! The registry of services: heartbeats, and discovery by long poll.
+
+use std::time::Duration;
+
+use axum::response::Response;
+use http::StatusCode;
+use quorate_client::wire;
+use quorate_client::wire::schema::Name;
+use quorate_state_machine::{
+    Code, DeleteInstance, GetService, Health, Instance, ListServices, Listed, PutInstance, ServiceCount, Topic,
+};
+use serde_json::json;
+use tokio::time::Instant;
+
+use super::{Table, page_of, with_next_link};
+use crate::cursor::{self, List};
+use crate::operation::{Operation, Parameter, WAIT_MS};
+use crate::problem::{Kind, Problem};
+use crate::replica::Level;
+use crate::reply::{self, With};
+use crate::request::Call;
+use crate::watching::{Watch, Woken};
+use crate::{checks, json};
+
+const LIST: List = List('e');
+const HEALTHY: Parameter = Parameter::optional(
+    "healthy",
+    || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
+    "`true`: leave out the instances that are `critical`.",
+);
+const POSITION: Parameter = Parameter::optional(
+    "position",
+    || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
+    "Of an earlier answer: wait up to `wait_ms` for the service to change after it.",
+);
+
+pub(super) fn routes(table: Table) -> Table {
+    const ONE: &str = "/v1/services/{service}/{instance}";
+    let named = |operation: Operation| {
+        operation
+            .segment::<Name>("service", "The service's name, percent-encoded.")
+            .segment::<Name>("instance", "The instance's name, percent-encoded.")
+            .errors(&[Code::Forbidden])
+    };
+    table
+        .section("Services")
+        .add(
+            named(Operation::put(
+                ONE,
+                "putInstance",
+                "Register an instance, or say that it lives",
+            ))
+            .about("For admins and services. Repeat the request every third of `ttl_ms`.")
+            .json::<wire::PutInstance>()
+            .entity::<wire::Instance>()
+            .errors(&[Code::Conflict])
+            .also_in_transactions(),
+            put,
+        )
+        .add(
+            named(Operation::delete(ONE, "deleteInstance", "Remove an instance"))
+                .no_content()
+                .errors(&[Code::Conflict])
+                .also_in_transactions(),
+            delete,
+        )
+        .add(
+            named(Operation::read(
+                "/v1/services/{service}",
+                "getService",
+                "Find the instances of a service",
+            ))
+            .about("An unknown service has none. A heartbeat is no change.")
+            .query(&[HEALTHY, POSITION, WAIT_MS])
+            .answers::<wire::Service>(200),
+            get,
+        )
+        .add(
+            Operation::read("/v1/services", "listServices", "List the services")
+                .list::<wire::ServiceList>()
+                .errors(&[Code::Forbidden]),
+            list,
+        )
+}
+
+async fn put(call: Call) -> Result<Response, Problem> {
+    let said: wire::PutInstance = call.json()?;
+    let attributes = said.attributes.as_ref().map(checks::attributes).transpose()?;
+    let intent = call.write_intent()?;
+    let command = PutInstance {
+        service: call.name("service")?,
+        instance: call.name("instance")?,
+        address: said.address,
+        ttl_ms: said.ttl_ms,
+        health: match said.health.unwrap_or_default() {
+            wire::InstanceHealth::Passing => Health::Passing,
+            wire::InstanceHealth::Warning => Health::Warning,
+            wire::InstanceHealth::Critical => Health::Critical,
+        },
+        attributes,
+    };
+    let committed = call.write_checked(intent, command).await?;
+    let instance = shown(committed.done.clone());
+    Ok(reply::json(StatusCode::OK, &instance)?
+        .with_etag(instance.rev)
+        .with_commit(&committed))
+}
+
+async fn delete(call: Call) -> Result<Response, Problem> {
+    let intent = call.write_intent()?;
+    let (service, instance) = (call.name("service")?, call.name("instance")?);
+    let committed = call.write(intent, DeleteInstance { service, instance }).await?;
+    Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
+}
+
+async fn get(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (seen, wait_ms) = (params.position(POSITION.name)?, params.wait_ms()?);
+    let mut intent = call.read_intent(&params)?;
+    let asked = GetService {
+        service: call.name("service")?,
+        healthy: params.flag(HEALTHY.name)?.then_some(true),
+    };
+    if let Some(seen) = seen {
+        // This node may be behind the one that gave it.
+        intent.wait_for(seen);
+    }
+    let until = Instant::now() + Duration::from_millis(wait_ms);
+    let mut watch = Watch::new(&call.app, &intent.caller()?, Topic::service(&asked.service));
+    let mut read = call.read(intent.clone(), asked.clone()).await?;
+    if let Some(seen) = seen.filter(|seen| wait_ms > 0 && read.answer.rev <= seen.revision) {
+        call.waiting()?;
+        intent.options.level = Level::Local;
+        while read.answer.rev <= seen.revision {
+            // Those who wait are many, and an answer may be large: none is held meanwhile.
+            drop(read);
+            let woken = watch.wait(until).await;
+            intent.options.deadline = call.deadline()?;
+            // If the session has ended, this says so.
+            read = call.read(intent.clone(), asked.clone()).await?;
+            match woken {
+                Woken::Hint => {}
+                Woken::Time => break,
+                Woken::End => return Err(Problem::new(Kind::ShuttingDown, "this node is shutting down")),
+            }
+        }
+    }
+    let service = wire::Service {
+        service: read.answer.service,
+        position: read.position.to_string(),
+        instances: read.answer.instances.into_iter().map(shown).collect(),
+    };
+    Ok(reply::json(StatusCode::OK, &service)?.with_position(read.position))
+}
+
+async fn list(call: Call) -> Result<Response, Problem> {
+    let params = call.params()?;
+    let (after, limit) = page_of(&params, LIST)?;
+    let read = call
+        .read(call.read_intent(&params)?, ListServices { after, limit })
+        .await?;
+    let Listed { items, next } = read.answer;
+    let summary = |count: ServiceCount| wire::ServiceSummary {
+        service: count.service,
+        instances: count.instances.into(),
+        healthy: count.healthy.into(),
+    };
+    let list = wire::ServiceList {
+        services: items.into_iter().map(summary).collect(),
+        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
+    };
+    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
+    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+}
+
+fn shown(instance: Instance) -> wire::Instance {
+    wire::Instance {
+        instance: instance.instance,
+        address: instance.address,
+        health: match instance.health {
+            Health::Passing => wire::InstanceHealth::Passing,
+            Health::Warning => wire::InstanceHealth::Warning,
+            Health::Critical => wire::InstanceHealth::Critical,
+        },
+        attributes: json::attributes(instance.attributes),
+        rev: instance.rev.0,
+    }
+}

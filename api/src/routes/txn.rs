@@ -1,0 +1,187 @@
+//! Transactions. The operations' own handlers make the commands and write the results (see `step`); here they become one
+//! command of the log and one answer.
+
+use std::sync::Arc;
+
+use axum::response::Response;
+use http::StatusCode;
+use http_body_util::BodyExt;
+use quorate_client::wire;
+use quorate_state_machine::txn::{CONDITIONS_MAX, Condition, OPERATIONS_MAX, Subject, operation_name};
+use quorate_state_machine::{Code, Command, Revision, Transact, Transacted};
+
+use super::Table;
+use crate::asking::Committed;
+use crate::budget::Share;
+use crate::operation::Operation;
+use crate::problem::Problem;
+use crate::reply::{self, With};
+use crate::request::{Call, name_in_path, seq_in_path, text_in_path};
+use crate::step::{self, Paused, Route};
+use crate::{answer, front};
+
+pub(super) fn routes(mut table: Table) -> Table {
+    let steps: Arc<[Route]> = std::mem::take(&mut table.steps).into();
+    table.section("Transactions").add(
+        Operation::post("/v1/txn", "transact", "Apply several writes, all or none")
+            .about(
+                "For admins and services. If all conditions hold, `then` runs, otherwise `else`. An operation is one of \
+                 those with `x-quorate-in-transactions`, without a password and without a wait. If one is refused, the \
+                 answer is its error, and `detail` begins with its place, such as `then[0]`. Each operation of the longer \
+                 branch counts as a request.",
+            )
+            .json::<wire::Txn>()
+            .answers::<wire::TxnOutcome>(200)
+            .errors(&[
+                Code::NotFound,
+                Code::Forbidden,
+                Code::NotAMember,
+                Code::Banned,
+                Code::AlreadyExists,
+                Code::LockHeld,
+                Code::Conflict,
+                Code::Invalid,
+            ]),
+        move |call| transact(call, Arc::clone(&steps)),
+    )
+}
+
+async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem> {
+    let txn: wire::Txn = call.json()?;
+    let operations = txn.then.len().max(txn.otherwise.len());
+    if txn.conditions.len() > CONDITIONS_MAX || operations > OPERATIONS_MAX {
+        return Err(Problem::bad_request(format!(
+            "a transaction has at most {CONDITIONS_MAX} conditions, and {OPERATIONS_MAX} operations in each branch"
+        )));
+    }
+    // Before the operations, which read some of the same headers.
+    let intent = call.write_intent()?;
+    let rate = front::check_rate_of_more(&call.app, &call.parts, operations.saturating_sub(1) as u32).await?;
+    let (then, then_paused) = begin(&routes, &call, true, txn.then).await?;
+    let (otherwise, otherwise_paused) = begin(&routes, &call, false, txn.otherwise).await?;
+    let conditions = txn.conditions.iter().enumerate();
+    let conditions =
+        conditions.map(|(index, one)| condition(one).map_err(|wrong| wrong.about(&format!("if[{index}]"))));
+    let conditions = conditions.collect::<Result<_, _>>()?;
+
+    // Once it is applied, its answer cannot be refused any more.
+    let mut share = Share::default();
+    let answer_bytes = call.body.len() + answer_bytes(&then).max(answer_bytes(&otherwise));
+    call.app.answers.take(&mut share, answer_bytes)?;
+    let command = Transact {
+        conditions,
+        then,
+        otherwise,
+    };
+    let committed = match call.write_checked(intent, command).await {
+        Ok(committed) => committed,
+        Err(problem) => return Err(as_its_operation_says(problem, then_paused, otherwise_paused).await),
+    };
+    let paused = if committed.done.succeeded {
+        then_paused
+    } else {
+        otherwise_paused
+    };
+    let body = written(&committed, paused).await?;
+    let mut response = answer::holding(share, body.len() as u64, reply::json_bytes(StatusCode::OK, body));
+    if let Some(rate) = rate {
+        response.extensions_mut().insert(rate);
+    }
+    Ok(response.with_commit(&committed))
+}
+
+/// The commands of one branch, and their handlers.
+async fn begin(
+    routes: &[Route],
+    call: &Call,
+    is_then: bool,
+    operations: Vec<wire::TxnOperation>,
+) -> Result<(Vec<Command>, Vec<Paused>), Problem> {
+    let mut branch = (Vec::new(), Vec::new());
+    for (index, operation) in operations.iter().enumerate() {
+        let begun = step::begin(routes, call, operation).await;
+        branch.extend([begun.map_err(|wrong| wrong.about(&operation_name(is_then, index)))?]);
+    }
+    Ok(branch)
+}
+
+fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
+    let rev = match (condition.rev, condition.absent) {
+        (Some(rev), None) => Some(Revision(rev)),
+        (None, Some(true)) => None,
+        _ => return Err(Problem::bad_request("give either rev or absent: true")),
+    };
+    if condition.path.contains(['?', '#']) {
+        return Err(Problem::bad_request("the path of a condition has no query"));
+    }
+    let subject = match *condition.path.split('/').collect::<Vec<_>>() {
+        ["", "v1", "records", collection, key] => Subject::Record {
+            collection: name_in_path("collection", collection)?,
+            key: text_in_path("key", key)?,
+        },
+        ["", "v1" | "api", "users", user] => Subject::User {
+            user: name_in_path("user", user)?,
+        },
+        ["", "v1", "rooms", room] => Subject::Room {
+            room: name_in_path("room", room)?,
+        },
+        ["", "v1", "rooms", room, "messages", seq] => Subject::Message {
+            room: name_in_path("room", room)?,
+            seq: seq_in_path("seq", seq)?,
+        },
+        ["", "v1", "locks", lock] => Subject::Lock {
+            lock: name_in_path("lock", lock)?,
+        },
+        _ => {
+            return Err(Problem::bad_request(
+                "path must name a record, user, room, message or lock",
+            ));
+        }
+    };
+    Ok(Condition { subject, rev })
+}
+
+/// About how long the results can be, besides what they repeat of the request.
+fn answer_bytes(commands: &[Command]) -> usize {
+    let of_one = |command: &Command| match command {
+        // All candidates, and the leader's data.
+        Command::PutCandidate(_) => 32 << 10,
+        // Attributes that are stored already.
+        Command::EditMessage(_) => 80 << 10,
+        Command::UpdateUser(_) | Command::UpdateRoom(_) | Command::OpenDirect(_) => 24 << 10,
+        _ => 1 << 10,
+    };
+    commands.iter().map(of_one).sum()
+}
+
+/// The handler of a refused operation may add to the error, as that of a lock names the holders.
+async fn as_its_operation_says(problem: Problem, then: Vec<Paused>, otherwise: Vec<Paused>) -> Problem {
+    for (is_then, branch) in [(true, then), (false, otherwise)] {
+        for (index, paused) in branch.into_iter().enumerate() {
+            if problem.is_about(&operation_name(is_then, index)) {
+                return paused.finish(Err(problem.clone())).await.err().unwrap_or(problem);
+            }
+        }
+    }
+    problem
+}
+
+/// As [`wire::TxnOutcome`] would be, with the bodies as the handlers have written them.
+async fn written(committed: &Committed<Transacted>, paused: Vec<Paused>) -> Result<Vec<u8>, Problem> {
+    let defect = || Problem::internal("the transaction was applied, but its answer could not be written", true);
+    let mut out = format!("{{\"succeeded\":{},\"results\":[", committed.done.succeeded).into_bytes();
+    for (index, (paused, done)) in paused.into_iter().zip(&committed.done.results).enumerate() {
+        let outcome = committed.with(done.clone());
+        let (parts, body) = paused.finish(Ok(outcome)).await.map_err(|_| defect())?.into_parts();
+        let body = body.collect().await.map_err(|_| defect())?.to_bytes();
+        let comma = if index == 0 { "" } else { "," };
+        out.extend_from_slice(format!("{comma}{{\"status\":{}", parts.status.as_u16()).as_bytes());
+        if !body.is_empty() {
+            out.extend_from_slice(b",\"body\":");
+            out.extend_from_slice(&body);
+        }
+        out.push(b'}');
+    }
+    out.extend_from_slice(format!("],\"rev\":{}}}", committed.done.rev.0).as_bytes());
+    Ok(out)
+}

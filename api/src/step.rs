@@ -1,0 +1,158 @@
+//! An operation of a transaction, which is called a step here. It is handled as if it came alone, so its checks and its
+//! answer are the usual ones. Only its `write` differs: that hands the command to the transaction, and waits there.
+
+use std::sync::{Arc, Mutex};
+
+use axum::response::Response;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use http::uri::PathAndQuery;
+use http::{Request, header};
+use quorate_client::wire::TxnOperation;
+use quorate_state_machine::Command;
+use quorate_state_machine::apply::Response as Done;
+use serde_json::Value;
+use tokio::sync::oneshot;
+
+use crate::asking::Committed;
+use crate::header_names::{REQUEST_TIMEOUT_MS, X_USER};
+use crate::operation::{BodyRule, Operation, Rule};
+use crate::problem::Problem;
+use crate::request::Call;
+
+type Handling = BoxFuture<'static, Result<Response, Problem>>;
+type Outcome = Result<Committed<Done>, Problem>;
+
+/// A route that may be a step.
+pub(crate) struct Route {
+    operation: Arc<Operation>,
+    handler: Box<dyn Fn(Call) -> Handling + Send + Sync>,
+}
+
+/// The handler's end of the way to its transaction.
+pub(crate) struct Step {
+    /// Held to take it out, never across an await.
+    way: Mutex<Option<oneshot::Sender<Handed>>>,
+}
+
+struct Handed {
+    command: Command,
+    outcome: oneshot::Sender<Outcome>,
+}
+
+/// A handler that has handed over its command. Dropping it ends the handler.
+pub(crate) struct Paused {
+    handling: Handling,
+    outcome: oneshot::Sender<Outcome>,
+}
+
+impl Route {
+    pub(crate) fn new<F, Fut>(operation: Arc<Operation>, handler: F) -> Self
+    where
+        F: Fn(Call) -> Fut + Send + Sync + 'static,
+        Fut: Future<Output = Result<Response, Problem>> + Send + 'static,
+    {
+        Self {
+            operation,
+            handler: Box::new(move |call| Box::pin(handler(call))),
+        }
+    }
+
+    fn fits(&self, method: &str, path: &str) -> bool {
+        let (pattern, path) = (self.operation.path.split('/'), path.split('/'));
+        self.operation.method == method
+            && pattern.clone().count() == path.clone().count()
+            && pattern
+                .zip(path)
+                .all(|(own, given)| own == given || own.starts_with('{'))
+    }
+
+    /// The request as it would come alone from the transaction's caller, without key and conditions.
+    fn call(&self, whole: &Call, target: PathAndQuery, body: Option<&Value>, step: Step) -> Result<Call, Problem> {
+        let body = match (self.operation.rule, body) {
+            (Rule::Write(BodyRule::Unused), Some(_)) => return Err(Problem::bad_request("this operation has no body")),
+            (Rule::Write(BodyRule::Json | BodyRule::MergePatch), None) => {
+                return Err(Problem::bad_request("this operation needs a body"));
+            }
+            (_, body) => body.map_or(Bytes::new(), |body| body.to_string().into()),
+        };
+        let (mut parts, ()) = Request::new(()).into_parts();
+        (parts.method, parts.uri) = (self.operation.method.clone(), target.into());
+        for name in [header::AUTHORIZATION, X_USER, REQUEST_TIMEOUT_MS] {
+            if let Some(value) = whole.parts.headers.get(&name) {
+                parts.headers.insert(name, value.clone());
+            }
+        }
+        Ok(Call {
+            app: Arc::clone(&whole.app),
+            operation: Arc::clone(&self.operation),
+            parts,
+            body,
+            request_id: whole.request_id.clone(),
+            place: Mutex::default(),
+            step: Some(step),
+        })
+    }
+}
+
+/// Runs the handler of one operation until it has its command. Nothing is proposed yet.
+pub(crate) async fn begin(
+    routes: &[Route],
+    whole: &Call,
+    operation: &TxnOperation,
+) -> Result<(Command, Paused), Problem> {
+    let (method, path, body) = (operation.method.as_str(), &operation.path, operation.body.as_ref());
+    // The parser would drop a fragment without a word.
+    let target = path
+        .parse::<PathAndQuery>()
+        .ok()
+        .filter(|target| target.as_str() == path);
+    let target = target.ok_or_else(|| Problem::bad_request("path must be percent-encoded, as in a URL"))?;
+    let route = routes.iter().find(|route| route.fits(method, target.path()));
+    let route = route.ok_or_else(|| Problem::bad_request(format!("a transaction cannot have {method} {path}")))?;
+    let (way, handed) = oneshot::channel();
+    let step = Step {
+        way: Mutex::new(Some(way)),
+    };
+    let mut handling = (route.handler)(route.call(whole, target, body, step)?);
+    tokio::select! {
+        biased;
+        ended = &mut handling => Err(ended.err().unwrap_or_else(defect)),
+        handed = handed => {
+            let Handed { command, outcome } = handed.map_err(|_| defect())?;
+            Ok((command, Paused { handling, outcome }))
+        }
+    }
+}
+
+impl Paused {
+    /// What the operation would have answered alone with this outcome.
+    pub(crate) async fn finish(self, outcome: Outcome) -> Result<Response, Problem> {
+        self.outcome.send(outcome).map_err(|_| defect())?;
+        self.handling.await
+    }
+}
+
+impl Step {
+    pub(crate) async fn hand_over(&self, command: Command) -> Outcome {
+        let way = self.way.lock().expect("nothing panics while it holds the lock").take();
+        let (outcome, decided) = oneshot::channel();
+        let handed = Handed { command, outcome };
+        way.ok_or_else(defect)?.send(handed).map_err(|_| defect())?;
+        decided.await.map_err(|_| defect())?
+    }
+}
+
+impl Call {
+    /// Refuses `what` in a transaction.
+    pub(crate) fn only_alone(&self, what: &str) -> Result<(), Problem> {
+        match self.step {
+            Some(_) => Err(Problem::bad_request(format!("a transaction cannot have {what}"))),
+            None => Ok(()),
+        }
+    }
+}
+
+fn defect() -> Problem {
+    Problem::internal("an operation of a transaction did not write exactly once", false)
+}
