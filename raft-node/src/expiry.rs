@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use quorate_state_machine::apply::{Response, Swept};
-use quorate_state_machine::version::LOCKS_SESSIONS_EDITS;
+use quorate_state_machine::version::{BUS, LOCKS_SESSIONS_EDITS};
 use quorate_state_machine::{Command, Tick};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
@@ -19,6 +19,10 @@ use crate::state_machine::AppliedNow;
 const TICK_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a tick that failed, for want of a majority or of a place in the queue.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
+/// A new leader goes on from the clock of the last write, so in a quiet store a failover would begin each ttl again. A tick
+/// therefore stores the clock after this part of the time until the next expiry, but not more often than once a second.
+const CLOCK_STEPS: u64 = 16;
+const CLOCK_STEP_MS_MIN: u64 = 1000;
 
 /// Ticks as long as this node leads.
 pub async fn sweep_expired<S: StateStore>(core: Arc<NodeCore<S>>) {
@@ -57,7 +61,11 @@ impl<S: StateStore> NodeCore<S> {
             return None;
         }
         let clock_ms = self.clock.elapsed_ms(self.term(), now.elapsed_ms);
-        let next_ms = now.next_expiry_ms?;
+        let mut next_ms = now.next_expiry_ms?;
+        if now.version >= BUS {
+            let left_ms = next_ms.saturating_sub(now.elapsed_ms);
+            next_ms = next_ms.min(now.elapsed_ms + (left_ms / CLOCK_STEPS).max(CLOCK_STEP_MS_MIN));
+        }
         Some(Duration::from_millis(next_ms.saturating_sub(clock_ms)))
     }
 

@@ -209,6 +209,12 @@ pub(crate) fn walk<V: View + ?Sized>(
         more: true,
         first_at_ms: None,
     };
+    if let Some(room) = filter.room
+        && let Some(tail) = read.row(at::RoomTail { room })?
+        && tail.rev.max(tail.told.0) <= whole_before(after).revision
+    {
+        return pass_over(read, after);
+    }
     let mut looked = 0;
     while looked < looked_max {
         let Some(changes) = journal::after(read.view, read.space, whole_before(walked.next), STEP)? else {
@@ -231,6 +237,19 @@ pub(crate) fn walk<V: View + ?Sized>(
         }
     }
     Ok(Some(walked))
+}
+
+/// Goes to the journal's end without reading what lies between. So hooks of quiet rooms cost little, however busy others are.
+fn pass_over<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<Walked>, Fatal> {
+    let Some(first) = journal::after(read.view, read.space, whole_before(after), 1)? else {
+        return Ok(None);
+    };
+    let last = journal::last(read.view, read.space)?.filter(|last| *last >= after.revision);
+    Ok(Some(Walked {
+        next: last.map_or(after, |last| Position::after(after.epoch, after.space, last)),
+        more: false,
+        first_at_ms: first.first().map(|change| change.at_ms),
+    }))
 }
 
 /// The position at which `visit` stopped, if it did. Positions count as those of feeds do.

@@ -262,12 +262,16 @@ impl Rules for DeleteQueue {
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Deleted>, Stop> {
         let row = self.queue.find(&context.read(), &context.who)?;
         context.check_conditions(Some(row.rev))?;
-        context.delete(self.queue.key());
-        context.delete(at::Window { queue: row.id });
-        context.delete_if_any(&Group::of::<at::Dead>(row.id))?;
-        announce(context, &self.queue);
+        delete(context, &self.queue, &row)?;
         Ok(Done::new(Deleted))
     }
+}
+
+fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<(), Fatal> {
+    context.delete(queue.key());
+    context.delete(at::Window { queue: row.id });
+    announce(context, queue);
+    context.delete_if_any(&Group::of::<at::Dead>(row.id))
 }
 
 /// A new cluster begins with this state. Deliveries end, and hooks pause, so that a copy for a trial calls nobody.

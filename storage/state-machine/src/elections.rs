@@ -37,6 +37,15 @@ pub struct Election {
     pub candidates: Vec<Candidate>,
 }
 
+impl Election {
+    /// Without the data of the other candidates. Every node holds the answers to thousands of renewals at once.
+    fn answer_to(mut self, id: &str) -> Self {
+        let others = self.candidates.iter_mut().filter(|candidate| candidate.id != id);
+        others.for_each(|other| other.data = None);
+        self
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Leader {
     pub id: String,
@@ -112,7 +121,7 @@ impl Rules for PutCandidate {
         let known = race.own(&context.who, &self.id)?;
         context.check_conditions(known.and(race.row).map(|row| row.rev))?;
         let candidate = Candidate {
-            id: self.id,
+            id: self.id.clone(),
             ttl: Ttl::from_now(context.now_ms(), self.ttl_ms),
             data: self.data,
         };
@@ -121,7 +130,9 @@ impl Rules for PutCandidate {
             None => race.add(context, candidate)?,
         }
         race.save(context)?;
-        Ok(Done::new(race.shown(&context.read(), context.now_ms())?))
+        Ok(Done::new(
+            race.shown(&context.read(), context.now_ms())?.answer_to(&self.id),
+        ))
     }
 }
 
@@ -136,7 +147,9 @@ impl Again for PutCandidate {
             return Err(Refusal::KeyUsed.into());
         }
         let read = now.read();
-        Ok(Race::read(&read, self.election.clone())?.shown(&read, now.now_ms)?)
+        Ok(Race::read(&read, self.election.clone())?
+            .shown(&read, now.now_ms)?
+            .answer_to(&self.id))
     }
 }
 

@@ -23,6 +23,8 @@ use crate::view::View;
 pub const FAILURES_MAX: u32 = 300;
 /// Of a user who is neither admin nor service. One more is refused.
 pub const OWN_HOOKS_MAX: usize = 10;
+/// Such users make no hook once the store has so many, so that admins and services still can.
+const ALL_FOR_OWNERS_MAX: usize = consumers::QUEUES_MAX - 100;
 
 /// Where a hook posts to. Both fields are secrets, so `Debug` does not show them.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -68,7 +70,7 @@ impl Paused {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutHook {
     pub hook: String,
-    /// An existing hook keeps its own secret.
+    /// An existing hook keeps its own secret, unless it is taken from a mere owner.
     pub endpoint: Endpoint,
     pub wanted: Wanted,
 }
@@ -103,7 +105,10 @@ impl Rules for PutHook {
             }
             _ => who.check_bus()?,
         }
-        if let Some(hook) = old.as_ref().and_then(|old| old.hook.as_ref()) {
+        // An owner who had this name before must not know the secret of somebody else's hook.
+        if let Some(hook) = old.as_ref().and_then(|old| old.hook.as_ref())
+            && (hook.maker == who.id || has_right(&read, hook.maker, None)?)
+        {
             endpoint.secret = hook.endpoint.secret;
         }
         let (maker, paused) = (who.id, None);
@@ -152,6 +157,10 @@ pub(crate) fn allowed_room<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, na
 
 fn check_own_hooks<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) -> Result<(), Stop> {
     let hooks = consumers::all(read, QueueKind::Hook)?;
+    if hooks.len() >= ALL_FOR_OWNERS_MAX {
+        let (kind, queues_max) = (QueueKind::Hook, ALL_FOR_OWNERS_MAX as u64);
+        return Err(QueueRefusal::TooManyQueues { kind, queues_max }.into());
+    }
     if hooks.iter().filter(|(_, row)| row.is_managed_by(who)).count() >= OWN_HOOKS_MAX {
         let hooks_max = OWN_HOOKS_MAX as u64;
         return Err(QueueRefusal::TooManyOwnHooks { hooks_max }.into());
@@ -186,7 +195,8 @@ fn has_right<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<
     };
     Ok(match room {
         _ if who.may_use_bus() => true,
-        Some(room) => read.role(&who, room)? == Some(Role::Owner),
+        // Of a deleted room there is nothing left to read, but the hook still tells of the deletion.
+        Some(room) => read.role(&who, room)? == Some(Role::Owner) || read.row(at::Room { room })?.is_none(),
         None => false,
     })
 }

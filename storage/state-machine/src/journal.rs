@@ -164,30 +164,57 @@ pub fn after<V: View + ?Sized>(
     let mut changes: Vec<Change> = Vec::new();
     while changes.len() < limit.max(1) {
         let start = at::Journal { rev: from }.encode(space);
-        let Some((key, value)) = view.scan(&start, &end, false, 1)?.pop() else {
+        let wanted = (limit.max(1) - changes.len()).min(ROWS_AT_ONCE);
+        let rows = view.scan(&start, &end, false, wanted)?;
+        for (key, value) in &rows {
+            let first = revision_of(key)?;
+            changes.extend(unseen(first, &JournalRow::from_bytes(value)?, position));
+            from = Revision(first.0 + 1);
+            if changes.len() >= limit.max(1) {
+                break;
+            }
+        }
+        if rows.len() < wanted {
             break;
-        };
-        let first = revision_of(&key)?;
-        let row = JournalRow::from_bytes(&value)?;
-        let revisions = row.touched.chunk_by(|(a, _), (b, _)| a == b);
-        changes.extend(revisions.filter_map(|part| {
-            let here = Revision(first.0 + u64::from(part[0].0));
-            let seen = match here.cmp(&rev) {
-                Ordering::Less => part.len(),
-                Ordering::Equal => part.len().min(position.index as usize),
-                Ordering::Greater => 0,
-            };
-            let touched: Vec<Touched> = part[seen..].iter().map(|(_, what)| *what).collect();
-            (!touched.is_empty()).then_some(Change {
-                rev: here,
-                index: seen as u32,
-                at_ms: row.at_ms,
-                touched,
-            })
-        }));
-        from = Revision(first.0 + 1);
+        }
     }
     Ok(Some(changes))
+}
+
+/// Rows that one scan reads. Beginning a scan costs as much as reading many rows.
+const ROWS_AT_ONCE: usize = 32;
+
+/// The changes of a row that a reader at the position has not seen.
+fn unseen(first: Revision, row: &JournalRow, position: Position) -> impl Iterator<Item = Change> {
+    let revisions = row.touched.chunk_by(|(a, _), (b, _)| a == b);
+    revisions.filter_map(move |part| {
+        let here = Revision(first.0 + u64::from(part[0].0));
+        let seen = match here.cmp(&position.revision) {
+            Ordering::Less => part.len(),
+            Ordering::Equal => part.len().min(position.index as usize),
+            Ordering::Greater => 0,
+        };
+        let touched: Vec<Touched> = part[seen..].iter().map(|(_, what)| *what).collect();
+        (!touched.is_empty()).then_some(Change {
+            rev: here,
+            index: seen as u32,
+            at_ms: row.at_ms,
+            touched,
+        })
+    })
+}
+
+/// The newest revision in the journal. Inside apply, that is the last one before the present entry.
+pub(crate) fn last<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
+    let range = Group::all::<at::Journal>().range(space);
+    let Some((key, value)) = view.scan(&range.start, &range.end, true, 1)?.pop() else {
+        return Ok(None);
+    };
+    let offset = JournalRow::from_bytes(&value)?
+        .touched
+        .last()
+        .map_or(0, |(offset, _)| *offset);
+    Ok(Some(Revision(revision_of(&key)?.0 + u64::from(offset))))
 }
 
 /// Everything after this revision is in the journal. None: there is no journal yet.

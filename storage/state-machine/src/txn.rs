@@ -23,9 +23,6 @@ use crate::{audit, locks, names, records};
 pub const CONDITIONS_MAX: usize = 128;
 /// Of each branch.
 pub const OPERATIONS_MAX: usize = 128;
-/// Operations that stand for election, of each branch: each answers with the whole election, which may have 400 KiB,
-/// and all answers must fit into one frame between nodes.
-pub const CANDIDACIES_MAX: usize = 4;
 
 /// For admins and services.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -257,8 +254,6 @@ fn run<V: View>(context: &mut Context<'_, V>, operation: Command) -> Result<(Res
 
 fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejection> {
     check_count("operations", operations.len(), OPERATIONS_MAX)?;
-    let candidacies = operations.iter().filter(|it| matches!(it, Command::PutCandidate(_)));
-    check_count("operations that put a candidate", candidacies.count(), CANDIDACIES_MAX)?;
     let messages = operations.iter().map(|operation| match operation {
         Command::SendMessages(send) => send.messages.len(),
         _ => 0,

@@ -13,7 +13,7 @@ use crate::limits::TICK_SWEPT_MAX;
 use crate::refusal::RootsOnly;
 use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{ExpiryRow, TimersRow};
-use crate::version::LOCKS_SESSIONS_EDITS;
+use crate::version::{BUS, LOCKS_SESSIONS_EDITS};
 use crate::view::View;
 use crate::{elections, locks, records, services, sessions};
 
@@ -78,6 +78,9 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
         return Err(RootsOnly::Sweep.into());
     }
     context.check_conditions(None)?;
+    if context.version >= BUS {
+        context.keep_clock();
+    }
     let now_ms = context.now_ms();
     let Some(next_ms) = context.timers()?.next_ms.filter(|next| *next <= now_ms) else {
         return Ok(Done::new(Swept { more: false }));

@@ -115,6 +115,7 @@ impl Rules for Requeue {
             };
             // The settings have changed since. A hook's maker may have no right to that room any more.
             if !row.filter.admits(&item) {
+                window.counters.dropped += 1;
                 continue;
             }
             if window.space() == 0 {

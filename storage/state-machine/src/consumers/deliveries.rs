@@ -10,6 +10,7 @@ use super::window::{Delivery, DeliveryId, Lost, Nack, Runner, WindowRow};
 use super::{Queue, QueueKind, QueueRefusal, QueueRow, VISIBILITY_MS, check_within, dead};
 use crate::apply::{Changed, Context, Done, Rules, Traits};
 use crate::changes::{self, Start, Walked};
+use crate::ids::{Position, Revision};
 use crate::keys::at;
 use crate::query::{Ask, State};
 use crate::read::{Reader, Who};
@@ -26,6 +27,8 @@ const SETTLED_MAX: usize = super::PENDING_MAX;
 const TAKE_LOOKS_MAX: usize = 1024;
 /// A look that finds nothing in so many revisions asks for a take, so that the next look can begin after them.
 const PEEK_LOOKS_MAX: usize = 128;
+/// The same after so many revisions that it could pass over without a look.
+const PASSED_OVER_MAX: u64 = 4096;
 /// The same when unwanted changes are this old: else the journal would forget them, and the queue would report a loss.
 const PASSED_OVER_MS_MAX: u64 = 60_000;
 
@@ -94,11 +97,28 @@ impl Rules for TakeDeliveries {
         }
         let deliveries = window.leased(row.id, self.taker);
         let lost = lost_of(&window, self.taker);
-        if window != before {
+        if is_over(&context.read(), context.system.revision, &row, &window)? {
+            super::delete(context, &self.queue, &row)?;
+        } else if window != before {
             context.put_unseen(at::Window { queue: row.id }, &window);
         }
         context.keep_clock();
         Ok(Done::new(Taken { deliveries, lost }))
+    }
+}
+
+/// Whether it is the hook of a deleted room, and has delivered all that there was.
+fn is_over<V: View + ?Sized>(
+    read: &Reader<'_, V>,
+    now: Revision,
+    row: &QueueRow,
+    window: &WindowRow,
+) -> Result<bool, Fatal> {
+    let is_done =
+        window.cursor.revision == now && window.cursor.index == Position::WHOLE && window.pending().next().is_none();
+    match row.filter.room {
+        Some(room) if is_done && row.hook.is_some() => Ok(read.row(at::Room { room })?.is_none()),
+        _ => Ok(false),
     }
 }
 
@@ -237,16 +257,21 @@ impl Ask for Peek {
         if is_repeated || due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
             return Ok(Peeked::Take);
         }
+        let cursor = window.cursor.revision;
         let Some(walked) = fill(read, &row, &mut window, (1, PEEK_LOOKS_MAX), now_ms)? else {
             return Ok(Peeked::Take);
         };
+        let is_far = walked.next.revision.0 - cursor.0 >= PASSED_OVER_MAX;
+        let is_over = is_over(read, system.revision, &row, &window)?;
         let stale_ms = walked.first_at_ms.map(|at_ms| at_ms.saturating_add(PASSED_OVER_MS_MAX));
         let due_ms = due_ms.into_iter().chain(stale_ms).min();
-        Ok(match walked.more || due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
-            true => Peeked::Take,
-            false => Peeked::Wait {
-                due_in_ms: due_ms.map(|due_ms| due_ms - now_ms),
+        Ok(
+            match walked.more || is_far || is_over || due_ms.is_some_and(|due_ms| due_ms <= now_ms) {
+                true => Peeked::Take,
+                false => Peeked::Wait {
+                    due_in_ms: due_ms.map(|due_ms| due_ms - now_ms),
+                },
             },
-        })
+        )
     }
 }

@@ -14,8 +14,10 @@ use crate::ids::{Position, Revision, RoomId};
 use crate::journal::order;
 
 /// The queue reads no further in the feed while so many are pending. The window is one row, of about 100 kB then,
-/// besides the reasons of failures.
+/// and 600 kB if each has failed.
 pub const PENDING_MAX: usize = 4096;
+/// Of the reason of a failure, while the change is pending. A dead letter has the whole reason.
+const REASON_BYTES_MAX: usize = 128;
 /// What a hook remembers of its successes. The oldest is forgotten.
 const DELIVERED_MAX: usize = 100;
 
@@ -89,7 +91,7 @@ pub struct Counters {
     pub acked: u64,
     /// Dead letters that are kept.
     pub dead: u64,
-    /// Dead letters that had to make room.
+    /// Dead letters that had to make room, or were no longer wanted when they were requeued.
     pub dropped: u64,
 }
 
@@ -133,7 +135,13 @@ impl Lane {
         self.pending[place..].iter_mut().for_each(|it| it.out = None);
         let failed = &mut self.pending[place];
         (failed.failures, failed.reason) = (failed.failures + 1, reason);
-        (failed.failures >= attempts_max).then(|| self.pending.remove(place))
+        if failed.failures >= attempts_max {
+            return Some(self.pending.remove(place));
+        }
+        if let Some(reason) = &mut failed.reason {
+            reason.truncate(reason.floor_char_boundary(REASON_BYTES_MAX));
+        }
+        None
     }
 }
 

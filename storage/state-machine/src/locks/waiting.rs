@@ -198,7 +198,8 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         if except == Some(run) {
             continue;
         }
-        if dropped == TICK_SWEPT_MAX {
+        // It does not stop inside the queue of a shared lock, whose rest would be served below.
+        if dropped >= TICK_SWEPT_MAX && !locks.contains(&lock) {
             more = true;
             break;
         }

@@ -361,8 +361,10 @@ proptest! {
     #[test]
     fn a_group_gets_every_change_in_the_order_of_its_room(
         entries in prop::collection::vec(prop::collection::vec(step(), 1..4), 1..40),
+        only_a: bool,
     ) {
-        let mut world = store("bus-group g position=start attempts=1000");
+        let filter = if only_a { "room=a" } else { "" };
+        let mut world = store(&format!("bus-group g position=start attempts=1000 {filter}"));
         let (mut members, mut meta, mut taker) = (Members::default(), EntryMeta::default(), 0);
         for steps in entries {
             let (mut commands, mut takers) = (Vec::new(), BTreeMap::new());
@@ -414,6 +416,7 @@ proptest! {
         let mut expected = feed(&world, 500);
         prop_assert_eq!(&feed(&world, 2), &expected);
         prop_assert!(expected.is_sorted_by(|one, other| order(one.position) < order(other.position)));
+        expected.retain(|item| !only_a || item.room() == Some(RoomId(1)));
         let info = queue_info(&world, Queue::group("g"));
         let delivered: u32 = members.attempts.values().sum();
         prop_assert_eq!((info.pending, info.counters.acked), (0, expected.len() as u64));

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use proptest::prelude::*;
 use quorate_state_machine::apply::Response;
 use quorate_state_machine::keys::Key;
-use quorate_state_machine::txn::{CANDIDACIES_MAX, CONDITIONS_MAX, OPERATIONS_MAX};
+use quorate_state_machine::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
 use quorate_state_machine::{Code, EntryMeta, Envelope, Outcome, Transact};
 
 use crate::bus::{run, world};
@@ -151,11 +151,7 @@ fn it_is_all_operations_in_their_order_or_none() {
 
 #[test]
 fn it_is_bounded() {
-    for (part, max) in [
-        ("if user ada", CONDITIONS_MAX),
-        ("put-record a b 1", OPERATIONS_MAX),
-        ("stand e a", CANDIDACIES_MAX),
-    ] {
+    for (part, max) in [("if user ada", CONDITIONS_MAX), ("put-record a b 1", OPERATIONS_MAX)] {
         let answer = |times| run(&mut world(), 0, &format!("txn{}", format!(" | {part}").repeat(times))).response;
         answer(max).unwrap();
         assert_eq!(answer(max + 1).unwrap_err().code, Code::BadRequest);
