@@ -31,7 +31,10 @@ async fn the_next_candidate_leads_with_a_larger_token_and_the_old_one_is_fenced(
         (&both["leader"], &both["candidates"][0]["expires_in_ms"]),
         (&first["leader"], &json!(600))
     );
-    assert_eq!(node.get(BILLING).await.expect(200).json(), both);
+    // Unlike the answer to a heartbeat, a read has the data of all candidates.
+    let mut read = node.get(BILLING).await.expect(200).json();
+    let data = read["candidates"][0].as_object_mut().unwrap().remove("data");
+    assert_eq!((read, data), (both, Some(json!({"host": "a"}))));
 
     let guard = format!("billing;token={token}");
     let write = async || {
@@ -61,8 +64,8 @@ async fn the_stream_begins_before_the_first_candidate_and_tells_no_heartbeat() {
     assert_eq!(stream.expect("election").await.data, first);
     stand(&node, "a", 1000).await;
     tokio::task::yield_now().await;
-    let both = stand(&node, "b", 5000).await;
-    assert_eq!(stream.expect("election").await.data, both);
+    stand(&node, "b", 5000).await;
+    assert_eq!(stream.expect("election").await.data, node.get(BILLING).await.json());
     node.replica.advance(1000);
     assert_eq!(stream.expect("election").await.data["leader"]["id"], "b");
 }
