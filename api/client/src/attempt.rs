@@ -174,6 +174,10 @@ impl Client {
             let (throttled, retry_after) = (again.throttled, again.retry_after);
             let is_full = again.problem.as_ref().is_some_and(|problem| problem.status == 507);
             words.hear(choice.index, again);
+            if uncertain && !request.is_repeatable() {
+                self.shared.route().failed(choice.index, now, retry_after, jitter);
+                return Err(give_up(request, words, uncertain, now - begun));
+            }
             if words.are_untrusted(self.shared.route().nodes()) {
                 return Err(give_up(request, words, uncertain, now - begun));
             }

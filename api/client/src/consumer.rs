@@ -52,7 +52,7 @@ pub struct Consumer {
 pub enum ConsumerNotice {
     /// The group fell behind what the store keeps. Read the present state anew if you need it whole.
     Lost(Lost),
-    /// No node served a call within the client's deadline. What was not acknowledged comes again.
+    /// No node served a call within the client's deadline. The call is repeated.
     Unavailable(Error),
     /// So many deliveries were not handled, because the group's `visibility_ms` was over before their turn came. They
     /// come again. Choose a smaller batch or a longer visibility.
@@ -174,9 +174,14 @@ impl Consumer {
                 () = &mut stop, if stopped_at.is_none() => stopped_at = Some(Instant::now()),
                 settled = &mut settling, if !settling.is_terminated() => match settled {
                     Ok(()) => {}
-                    Err(error) if is_outage(&error) && !ending => notice(ConsumerNotice::Unavailable(error)),
-                    Err(error) => {
+                    // A later acknowledgement must not overtake these: their changes would come again after it.
+                    Err((error, untold)) if is_outage(&error) && !ending => {
+                        notice(ConsumerNotice::Unavailable(error));
+                        work.put_back(untold);
+                    }
+                    Err((error, _)) => {
                         stopped_at.get_or_insert_with(Instant::now);
+                        work.abandon();
                         ended = ended.and(Err(error));
                     }
                 },
@@ -190,7 +195,8 @@ impl Consumer {
                             notice(ConsumerNotice::Lost(lost));
                         }
                         left = left.saturating_sub(deliveries.len() as u64);
-                        work.add(deliveries, Instant::now() + lasts);
+                        // The store began to count before the answer set out.
+                        work.add(deliveries, Instant::now() + lasts * 9 / 10);
                     }
                     Err(error) if is_outage(&error) => notice(ConsumerNotice::Unavailable(error)),
                     Err(error) => ended = ended.and(Err(error)),
@@ -231,13 +237,19 @@ impl Consumer {
         Ok((client.next_deliveries(&self.group, &poll.next).await?, visibility))
     }
 
-    /// Acknowledgements go first: they are of earlier changes than what is given back.
-    async fn settle(&self, Receipts { acks, nacks }: Receipts) -> Result<(), Error> {
-        if !acks.is_empty() {
-            self.client.ack(&self.group, acks).await?;
+    /// Acknowledgements go first: they are of earlier changes than what is given back. An error comes with what is left.
+    async fn settle(&self, mut left: Receipts) -> Result<(), (Error, Receipts)> {
+        if !left.acks.is_empty() {
+            match self.client.ack(&self.group, left.acks.clone()).await {
+                Ok(()) => left.acks.clear(),
+                Err(error) => return Err((error, left)),
+            }
         }
-        for nack in &nacks {
-            self.client.nack(&self.group, nack).await?;
+        while let Some(nack) = left.nacks.last() {
+            match self.client.nack(&self.group, nack).await {
+                Ok(()) => drop(left.nacks.pop()),
+                Err(error) => return Err((error, left)),
+            }
         }
         Ok(())
     }

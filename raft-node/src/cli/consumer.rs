@@ -12,8 +12,10 @@ use tokio::sync::Notify;
 use super::changes::{Filter, filter_cells, line};
 use super::exit::Failure;
 use super::lists;
+use super::lock::run::RELEASE_WITHIN;
 use super::lock::{ms, parse_ttl};
 use super::output::{Output, visible, visible_name};
+use super::printer::Printer;
 use super::signals::{Signals, exit_by};
 
 const EXAMPLES: &str = "\
@@ -163,18 +165,15 @@ impl Consumer {
 async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output) -> Result<(), Failure> {
     let mut signals = Signals::listen().map_err(Failure::local)?;
     let (stop, unprinted) = (Notify::new(), RefCell::new(None));
-    let print = |delivery: Delivery| {
-        let mut unprinted = unprinted.borrow_mut();
-        if unprinted.is_none() {
-            *unprinted = output.value(&delivery, || line(&delivery.change)).err();
+    let printer = Printer::start(output);
+    let print = async |delivery: Delivery| {
+        if unprinted.borrow().is_none() {
+            let printed = printer.print(move |output| output.value(&delivery, || line(&delivery.change)));
+            let Err(failure) = printed.await else { return Ok(()) };
+            unprinted.replace(Some(failure));
+            stop.notify_one();
         }
-        std::future::ready(match *unprinted {
-            None => Ok(()),
-            Some(_) => {
-                stop.notify_one();
-                Err("failed to write to standard output")
-            }
-        })
+        Err("failed to write to standard output")
     };
     let warn = |notice: ConsumerNotice| {
         let code = match notice {
@@ -182,23 +181,29 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
             ConsumerNotice::Overdue(_) => "overdue",
             _ => "unavailable",
         };
-        output.warn(code, &notice.to_string());
+        printer.warn(code, notice.to_string());
     };
     // One room at a time keeps the order of the store. What was not printed is not at fault, so it comes again at once.
     let member = quorate_client::Consumer::new(client, group)
         .rooms_at_once(1)
         .retry_delay(Duration::ZERO, Duration::ZERO)
         .count(count.unwrap_or(u64::MAX));
-    // The first signal lets the member acknowledge what it has printed; the second does not wait for that.
+    // The first signal lets the member print and acknowledge what it holds; the second does not wait for that.
     let interrupted = async {
-        signals.next().await;
+        let first = signals.next().await;
         stop.notify_one();
-        exit_by(signals.next().await)
+        exit_by(
+            tokio::time::timeout(RELEASE_WITHIN, signals.next())
+                .await
+                .unwrap_or(first),
+        )
     };
-    tokio::select! {
-        ended = member.run(print, warn, stop.notified()) => ended?,
+    let ended = tokio::select! {
+        ended = member.run(&print, warn, stop.notified()) => ended,
         failure = interrupted => return Err(failure),
-    }
+    };
+    printer.flush().await;
+    ended?;
     match unprinted.into_inner() {
         Some(Failure::Unprinted(error)) => Err(Failure::local(
             anyhow::Error::new(error).context("failed to write to standard output; the change was given back"),
@@ -216,19 +221,28 @@ fn rows(group: &Group) -> Vec<Vec<String>> {
         ("visibility", format!("{} ms", group.visibility_ms)),
         ("attempts max", group.attempts_max.to_string()),
     ];
-    with_progress(settings, &group.progress)
+    with_progress(
+        settings,
+        &group.progress,
+        ["delivered", "redelivered", "acknowledged", "dead"],
+    )
 }
 
-/// The table of one group or hook.
-pub(crate) fn with_progress(mut rows: Vec<(&str, String)>, progress: &Progress) -> Vec<Vec<String>> {
+/// The table of one group or hook, which name their counters differently.
+pub(crate) fn with_progress<'a>(
+    mut rows: Vec<(&'a str, String)>,
+    progress: &Progress,
+    counters: [&'a str; 4],
+) -> Vec<Vec<String>> {
+    let [delivered, redelivered, acked, dead] = counters;
     rows.extend([
         ("position", progress.position.clone()),
         ("behind", format!("{} revisions", progress.behind)),
         ("pending", progress.pending.to_string()),
-        ("delivered", progress.delivered.to_string()),
-        ("redelivered", progress.redelivered.to_string()),
-        ("acknowledged", progress.acked.to_string()),
-        ("dead", progress.dead.to_string()),
+        (delivered, progress.delivered.to_string()),
+        (redelivered, progress.redelivered.to_string()),
+        (acked, progress.acked.to_string()),
+        (dead, progress.dead.to_string()),
     ]);
     rows.extend((progress.dropped > 0).then(|| ("dropped", progress.dropped.to_string())));
     let lost = progress.lost.as_ref();

@@ -36,6 +36,8 @@ Exit codes: those of `quorate lock run`.";
 
 /// Before the next try, if the lead could not be confirmed.
 const AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// After the election's stream has failed.
+const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, group = clap::ArgGroup::new("what").required(true),
@@ -130,6 +132,7 @@ impl Elect {
         // From here on the renewals count by a clock that goes on while the machine sleeps.
         drop(candidacy);
         let (news, told) = mpsc::channel(NEWS);
+        let watching = tokio::spawn(deposed(client.clone(), self.election.clone(), lead.token, news.clone()));
         let renewing = tokio::spawn(Renewals::new(client, lead.claim, bounds)?.run(lead.asked, news));
         let tenure = Tenure {
             kind: "the lead of",
@@ -138,6 +141,7 @@ impl Elect {
             command: &self.command,
         };
         let Outcome { code, left } = tenure.hold(bounds, lead.certain, told, &mut signals, children).await;
+        watching.abort();
         // The task ends because nobody listens. A heartbeat that came after the withdrawal would enter again.
         let _ = renewing.await;
 
@@ -189,6 +193,25 @@ impl Elect {
             tokio::time::sleep(AGAIN_AFTER).await;
         }
     }
+}
+
+/// Tells at once when somebody has removed the candidate. The renewals would notice up to a third of the ttl later.
+async fn deposed(client: Client, election: String, token: u64, news: mpsc::Sender<News>) {
+    let Ok(mut watch) = client.watch_election(&election) else {
+        return;
+    };
+    let is_over = |seen: Election| seen.leader.is_none_or(|leader| leader.token != token);
+    loop {
+        match watch.next().await.map(is_over) {
+            // The event may come from a node that is behind.
+            Ok(true) if client.election(&election).await.is_ok_and(is_over) => break,
+            Ok(_) => {}
+            Err(_) => tokio::time::sleep(WATCH_AGAIN_AFTER).await,
+        }
+    }
+    let _ = news
+        .send(News::Lost(format!("the lead of \"{election}\" is lost")))
+        .await;
 }
 
 /// Containers may share user, host name and process id, and two candidates with one id would both lead.

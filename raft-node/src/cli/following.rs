@@ -31,14 +31,28 @@ impl Outage {
 
     /// None if no node has served the call: ask again. That is said once an outage. Other errors end the command.
     pub(crate) fn outlast<T>(&mut self, answer: Result<T, Error>) -> Result<Option<T>, Failure> {
+        let json = self.json;
+        self.outlast_telling(answer, |text| {
+            if !json {
+                let _ = writeln!(std::io::stderr(), "quorate: {text}");
+            }
+        })
+    }
+
+    /// The same, for a command that has its own way to say it.
+    pub(crate) fn outlast_telling<T>(
+        &mut self,
+        answer: Result<T, Error>,
+        tell: impl FnOnce(String),
+    ) -> Result<Option<T>, Failure> {
         match answer {
             Ok(answer) => {
                 self.lasts = false;
                 Ok(Some(answer))
             }
             Err(error @ Error::Unavailable { .. }) => {
-                if !self.lasts && !self.json {
-                    let _ = writeln!(std::io::stderr(), "quorate: {error}; still trying");
+                if !self.lasts {
+                    tell(format!("{error}; still trying"));
                 }
                 self.lasts = true;
                 Ok(None)

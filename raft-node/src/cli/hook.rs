@@ -190,7 +190,11 @@ fn rows(hook: &wire::Hook) -> Vec<Vec<String>> {
             .iter()
             .map(|why| ("paused", format!("{why}; `hook put` resumes it"))),
     );
-    with_progress(settings, &hook.progress)
+    with_progress(
+        settings,
+        &hook.progress,
+        ["requests", "of them repeated", "delivered", "failed"],
+    )
 }
 
 fn row(hook: &wire::Hook) -> Vec<String> {

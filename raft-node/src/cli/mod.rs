@@ -30,6 +30,7 @@ mod notify;
 mod output;
 mod password;
 mod pins;
+mod printer;
 mod progress;
 mod reactions;
 mod receipts;
@@ -361,7 +362,12 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             }
             block_on(consumer.run(global.client(USUAL_DEADLINE)?, output))
         }
-        Command::Hook(hook) => block_on(hook.run(global.client(USUAL_DEADLINE)?, output)),
+        Command::Hook(hook) => {
+            if matches!(hook, hook::Hook::Incoming(hook::Incoming::Create { .. })) {
+                global.without_key("hook incoming create")?;
+            }
+            block_on(hook.run(global.client(USUAL_DEADLINE)?, output))
+        }
         Command::Service(service) => {
             if matches!(service, service::Service::Register(_)) {
                 global.without_key("service register")?;
@@ -404,11 +410,11 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
 const USUAL_DEADLINE: Duration = Duration::from_secs(30);
 
 impl Global {
-    /// A key stands for one write, and these commands make many.
+    /// For commands that write many times, or do something new each time.
     fn without_key(&self, command: &str) -> Result<(), Failure> {
         match self.idempotency_key {
             Some(_) => Err(Failure::Usage(format!(
-                "{command} writes again and again: leave --idempotency-key out"
+                "{command} takes no key: leave --idempotency-key out"
             ))),
             None => Ok(()),
         }

@@ -188,7 +188,13 @@ fn only_the_leaders_command_runs_and_the_next_takes_over() {
     assert_eq!(store.file("b"), "");
     assert_eq!(first.terminate(), Some(143));
     assert!(token("b") > first_token);
-    assert_eq!(second.terminate(), Some(143));
+    let client = quorate_client::Client::new(&[&store.url], Default::default()).unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .unwrap();
+    runtime.block_on(client.delete_candidate("billing", "b")).unwrap();
+    assert_eq!(second.code(), Some(1), "a leader that is removed ends its command");
     assert_eq!(store.json("elect billing --show")["candidates"], json!([]));
     assert_eq!(store.run("elect billing -- false", "").0, Some(1));
 }

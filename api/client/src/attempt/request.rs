@@ -40,6 +40,8 @@ enum Repetition {
     Renewal,
     /// Of a lock: after it there is nothing to give back.
     Release,
+    /// Takes no key and does something new each time, so it is not repeated after an attempt that may have arrived.
+    Never,
 }
 
 impl Request {
@@ -101,6 +103,17 @@ impl Request {
         }
     }
 
+    pub(crate) fn unrepeatable(path: String, body: (&'static str, Bytes)) -> Self {
+        Self {
+            repetition: Repetition::Never,
+            ..Self::change(Method::POST, path, Some(body))
+        }
+    }
+
+    pub(super) fn is_repeatable(&self) -> bool {
+        !matches!(self.repetition, Repetition::Never)
+    }
+
     pub(crate) fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.headers.insert(name, value);
         self
@@ -141,7 +154,8 @@ impl Request {
             | Repetition::Idempotent
             | Repetition::SignOut
             | Repetition::Renewal
-            | Repetition::Release => None,
+            | Repetition::Release
+            | Repetition::Never => None,
         }
     }
 
@@ -153,7 +167,11 @@ impl Request {
             Repetition::Idempotent if self.method == Method::DELETE => StatusCode::NOT_FOUND,
             Repetition::SignOut => StatusCode::UNAUTHORIZED,
             Repetition::Release => StatusCode::PRECONDITION_FAILED,
-            Repetition::Read | Repetition::Keyed(_) | Repetition::Idempotent | Repetition::Renewal => return false,
+            Repetition::Read
+            | Repetition::Keyed(_)
+            | Repetition::Idempotent
+            | Repetition::Renewal
+            | Repetition::Never => return false,
         };
         uncertain && status == gone
     }

@@ -59,10 +59,11 @@ pub struct IncomingList {
 }
 
 impl Client {
-    /// The same name again gets a new URL, and the old one stops working. So the call needs no key.
+    /// The same name again gets a new URL, and the old one stops working. The call takes no key, and is not repeated
+    /// after [`Error::OutcomeUnknown`]: a first attempt that arrives late would replace the URL that the caller got.
     pub async fn create_incoming(&self, room: &str, new: &NewIncoming) -> Result<IncomingWithUrl, Error> {
         let path = path(&["rooms", room, "incoming"])?;
-        let request = Request::change(Method::POST, path, Some(json(new)));
+        let request = Request::unrepeatable(path, json(new));
         decode(&self.execute(&request).await?, true)
     }
 
@@ -74,5 +75,24 @@ impl Client {
     pub async fn delete_incoming(&self, room: &str, name: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "incoming", name])?;
         self.write_silently(Method::DELETE, path).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Options;
+    use crate::testing::{FakeNode, Reply, dead_url};
+
+    #[tokio::test]
+    async fn a_new_url_is_asked_for_again_only_where_nothing_has_arrived() {
+        let node = FakeNode::start(|_, _| Reply::Close).await;
+        let client = Client::new(&[dead_url().await, node.url.clone()], Options::default()).unwrap();
+        let error = client
+            .create_incoming("tea", &NewIncoming::default())
+            .await
+            .unwrap_err();
+        assert!(error.outcome_unknown(), "{error}");
+        assert_eq!(node.received().iter().filter(|asked| asked.method == "POST").count(), 1);
     }
 }

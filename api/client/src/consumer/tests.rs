@@ -30,7 +30,15 @@ fn batch(ids: &[&str]) -> Reply {
 
 /// `next` answers the nth request for deliveries.
 async fn node(next: impl Fn(usize) -> Reply + Send + Sync + 'static) -> FakeNode {
-    let polls = AtomicUsize::new(0);
+    node_with(next, |_| Reply::Whole(204, Vec::new(), String::new())).await
+}
+
+/// `told` answers the nth `ack` or `nack`.
+async fn node_with(
+    next: impl Fn(usize) -> Reply + Send + Sync + 'static,
+    told: impl Fn(usize) -> Reply + Send + Sync + 'static,
+) -> FakeNode {
+    let (polls, receipts) = (AtomicUsize::new(0), AtomicUsize::new(0));
     FakeNode::start(move |request, _| match request.path.as_str() {
         "/v1/consumers/g" => json(
             200,
@@ -38,6 +46,7 @@ async fn node(next: impl Fn(usize) -> Reply + Send + Sync + 'static) -> FakeNode
                     "pending": 0, "dead": 0, "dropped": 0, "delivered": 0, "redelivered": 0, "acked": 0}),
         ),
         "/v1/consumers/g/next" => next(polls.fetch_add(1, Ordering::SeqCst)),
+        path if path.ends_with("ack") => told(receipts.fetch_add(1, Ordering::SeqCst)),
         _ => Reply::Whole(204, Vec::new(), String::new()),
     })
     .await
@@ -163,4 +172,54 @@ fn delays_double_up_to_their_bound_and_reasons_fit_the_contract() {
     assert_eq!(delays, [1000, 2000, 32_000, 60_000, 60_000]);
     assert_eq!(nack(1, " \n").reason, None);
     assert_eq!(nack(1, &"张".repeat(400)).reason, Some("张".repeat(341)));
+}
+
+#[test]
+fn a_deleted_room_takes_nothing_from_the_changes_outside_rooms() {
+    let unnamed = |ids: &[&str], attempt, gone| {
+        let mut all = deliveries(ids, attempt);
+        for delivery in &mut all {
+            (delivery.change.room, delivery.change.gone) = (None, gone);
+        }
+        all
+    };
+    let (mut work, until) = (Work::new(SECOND, SECOND), Instant::now() + SECOND);
+    work.add([unnamed(&["g1"], 1, true), unnamed(&["r1"], 1, false)].concat(), until);
+    let (failing, _) = work.begin().unwrap();
+    work.finish(failing, Err("no".into()));
+    work.add(unnamed(&["g2"], 2, true), until);
+    assert_eq!(work.begin().unwrap().1.id, "r1");
+}
+
+#[tokio::test]
+async fn an_acknowledgement_that_failed_is_repeated_before_later_ones() {
+    let node = node_with(
+        |poll| {
+            if poll == 0 {
+                batch(&["a1", "a2"])
+            } else {
+                Reply::Silence
+            }
+        },
+        |receipt| match receipt {
+            0 => Reply::Close,
+            1 => json(400, problem(400, "bad_request", "not_applied")),
+            _ => Reply::Whole(204, Vec::new(), String::new()),
+        },
+    )
+    .await;
+    let (failed, stop) = (&Notify::new(), &Notify::new());
+    let handle = |delivery: Delivery| async move {
+        if delivery.id == "a2" {
+            failed.notified().await;
+            stop.notify_one();
+        }
+        Ok::<_, String>(())
+    };
+    let consumer = consumer(&node);
+    consumer
+        .run(handle, |_| failed.notify_one(), stop.notified())
+        .await
+        .unwrap();
+    assert_eq!(acked(&node), ["a1", "a1", "a1", "a2"]);
 }

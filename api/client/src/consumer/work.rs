@@ -24,6 +24,7 @@ pub(super) struct Work {
     batches: u64,
     acks: Vec<String>,
     nacks: Vec<Nack>,
+    abandoned: bool,
 }
 
 #[derive(Debug)]
@@ -40,6 +41,7 @@ pub(super) struct Ticket {
     id: String,
     attempt: u32,
     room: Room,
+    of_deleted_room: bool,
     batch: u64,
 }
 
@@ -59,6 +61,7 @@ impl Work {
             batches: 0,
             acks: Vec::new(),
             nacks: Vec::new(),
+            abandoned: false,
         }
     }
 
@@ -68,9 +71,16 @@ impl Work {
     }
 
     pub(super) fn add(&mut self, deliveries: Vec<Delivery>, until: Instant) {
-        // The store gives a room again only when its earlier deliveries are over.
-        let rooms: HashSet<&Room> = deliveries.iter().map(|delivery| &delivery.change.room).collect();
-        self.waiting.retain(|old| !rooms.contains(&old.delivery.change.room));
+        if self.abandoned {
+            return;
+        }
+        // The store repeats a change only when the earlier deliveries of its room are over.
+        let repeated = deliveries
+            .iter()
+            .filter(|new| new.attempt > 1 && !is_of_deleted_room(new));
+        let rooms: HashSet<&Room> = repeated.map(|new| &new.change.room).collect();
+        self.waiting
+            .retain(|old| is_of_deleted_room(&old.delivery) || !rooms.contains(&old.delivery.change.room));
         self.batches += 1;
         let batch = self.batches;
         let new = deliveries
@@ -95,6 +105,7 @@ impl Work {
             id: delivery.id.clone(),
             attempt: delivery.attempt,
             room: delivery.change.room.clone(),
+            of_deleted_room: is_of_deleted_room(&delivery),
             batch,
         };
         self.busy.insert(ticket.room.clone());
@@ -103,13 +114,18 @@ impl Work {
 
     pub(super) fn finish(&mut self, ticket: Ticket, done: Result<(), String>) {
         self.busy.remove(&ticket.room);
+        if self.abandoned {
+            return;
+        }
         let Err(error) = done else {
             self.acks.push(ticket.id);
             return;
         };
         // The later ones of the room go back with it. A later batch begins with this change again, so it stays.
-        self.waiting
-            .retain(|later| later.batch != ticket.batch || later.delivery.change.room != ticket.room);
+        self.waiting.retain(|Waiting { delivery, batch, .. }| {
+            (*batch, &delivery.change.room, is_of_deleted_room(delivery))
+                != (ticket.batch, &ticket.room, ticket.of_deleted_room)
+        });
         let doublings = 2_u32.saturating_pow(ticket.attempt.saturating_sub(1));
         self.nacks.push(Nack {
             ids: vec![ticket.id],
@@ -127,6 +143,25 @@ impl Work {
         };
         (!acks.is_empty() || !nacks.is_empty()).then_some(Receipts { acks, nacks })
     }
+
+    /// Receipts that the store may not have got go first next time.
+    pub(super) fn put_back(&mut self, Receipts { acks, nacks }: Receipts) {
+        self.acks.splice(..0, acks);
+        self.nacks.splice(..0, nacks);
+    }
+
+    /// Nothing more is handled or told. The store delivers it all again, in order.
+    pub(super) fn abandon(&mut self) {
+        self.abandoned = true;
+        self.waiting.clear();
+        self.acks.clear();
+        self.nacks.clear();
+    }
+}
+
+/// It names no room, but the store keeps it apart from the changes outside rooms.
+fn is_of_deleted_room(delivery: &Delivery) -> bool {
+    delivery.change.gone && delivery.change.room.is_none()
 }
 
 /// An error's words as the store takes them: whatever a handler says must not get the `nack` refused.

@@ -82,7 +82,9 @@ impl Candidacy {
             client: client.beside(),
             election: election.to_owned(),
             id: id.to_owned(),
-            beating: Beating::start(standing, |standing, stop| heartbeats.run(due, watch, standing, stop)),
+            beating: Beating::start(standing, |standing, stop| {
+                heartbeats.run(due, entered.rev, watch, standing, stop)
+            }),
         })
     }
 
@@ -147,19 +149,19 @@ impl Heartbeats {
     async fn run(
         self,
         mut due: Instant,
+        mut seen_rev: u64,
         mut watch: Watch<Election>,
         standing: watch::Sender<Standing>,
         stop: CancellationToken,
     ) {
-        let mut seen_rev = 0;
         loop {
             let token = standing.borrow().term.map(|term| term.token);
             tokio::select! {
                 biased;
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(due.into()) => {}
-                // An event may be old. Only the answer to a heartbeat says for how long the candidate leads.
-                () = self.news(&mut watch, token, seen_rev) => {}
+                // An event can end a term. It may be old, so only the answer to a heartbeat begins one.
+                () = self.news(&mut watch, token, seen_rev) => standing.send_modify(|standing| standing.term = None),
             }
             let asked = Instant::now();
             let answer = self.client.put_candidate(&self.election, &self.id, &self.terms).await;

@@ -153,3 +153,23 @@ async fn an_instance_tells_another_health_at_once_and_a_refusal_ends_its_heartbe
             .all(|request| !request.headers.contains_key("idempotency-key"))
     );
 }
+
+#[tokio::test]
+async fn a_leader_is_deposed_by_the_stream_even_if_no_heartbeat_is_answered() {
+    let node = FakeNode::start(|request, number| match request.method.as_str() {
+        _ if number == 0 => json(200, election(5, "me", HOUR_MS)),
+        "GET" => Reply::Open(vec![format!(
+            "event: election\ndata: {}\n\n",
+            election(6, "other", HOUR_MS)
+        )]),
+        _ => Reply::Silence,
+    })
+    .await;
+    let candidacy = Candidacy::enter(&client(&node), "e", "me", terms(HOUR_MS))
+        .await
+        .unwrap();
+    assert_eq!(candidacy.token(), Some(5));
+    tokio::time::timeout(Duration::from_secs(20), candidacy.deposed(5))
+        .await
+        .unwrap();
+}

@@ -65,7 +65,8 @@ pub(super) fn more(all: u64, shown: usize) -> Option<String> {
 #[command(after_help = "Example:
   quorate lock watch deploy
 
-Prints a line for each state; states that pass quickly may be left out. Goes on when nodes fail.")]
+Prints a line when the holders or the number of waiters change; states that pass quickly may be left out.
+Goes on when nodes fail.")]
 pub(crate) struct Watch {
     lock: String,
 }
@@ -77,7 +78,7 @@ impl Watch {
             let mut shown = None;
             loop {
                 if let Some(lock) = outage.outlast(watch.next().await)?
-                    && shown.replace(lock.rev) != Some(lock.rev)
+                    && shown.replace(gist(&lock)) != Some(gist(&lock))
                 {
                     output.value(&lock, || line(&lock))?;
                 }
@@ -85,6 +86,11 @@ impl Watch {
         })
         .await
     }
+}
+
+/// What a renewal or a reconnection leaves as it is.
+fn gist(lock: &LockStatus) -> [u64; 3] {
+    [lock.last_token, lock.holder_count, lock.waiters]
 }
 
 fn line(lock: &LockStatus) -> String {

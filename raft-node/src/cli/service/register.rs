@@ -11,6 +11,7 @@ use crate::cli::exit::Failure;
 use crate::cli::lock::run::RELEASE_WITHIN;
 use crate::cli::lock::{ms, parse_ttl};
 use crate::cli::output::{Output, visible_name};
+use crate::cli::printer::Printer;
 use crate::cli::signals::Signals;
 
 const EXAMPLES: &str = "\
@@ -50,9 +51,16 @@ pub(crate) struct Register {
 
 impl Register {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
+        let printer = Printer::start(output);
+        let ended = self.keep(client, &printer).await;
+        printer.flush().await;
+        ended
+    }
+
+    async fn keep(&self, client: &Client, printer: &Printer) -> Result<(), Failure> {
         let mut signals = Signals::listen().map_err(Failure::local)?;
         let start = async {
-            let health = self.health(None, output).await;
+            let health = self.health(None, printer).await;
             let said = PutInstance {
                 address: self.address.clone(),
                 ttl_ms: ms(self.ttl),
@@ -69,15 +77,18 @@ impl Register {
         tokio::select! {
             _ = signals.next() => {}
             refusal = registration.refused() => return Err(refusal.into()),
-            never = self.attend(&registration, health, output) => match never {},
+            never = self.attend(&registration, health, printer) => match never {},
         }
         match tokio::time::timeout(RELEASE_WITHIN, registration.deregister()).await {
             Ok(Ok(())) => {}
-            Ok(Err(error)) => output.warn(
+            Ok(Err(error)) => printer.warn(
                 "unavailable",
-                &format!("failed to remove the instance, its ttl will: {error}"),
+                format!("failed to remove the instance, its ttl will: {error}"),
             ),
-            Err(_) => output.warn("unavailable", "failed to remove the instance in time, its ttl will"),
+            Err(_) => printer.warn(
+                "unavailable",
+                "failed to remove the instance in time, its ttl will".to_owned(),
+            ),
         }
         Ok(())
     }
@@ -91,40 +102,34 @@ impl Register {
         &self,
         registration: &Registration,
         mut health: InstanceHealth,
-        output: &Output,
+        printer: &Printer,
     ) -> std::convert::Infallible {
         let (mut told, mut failing) = (None, false);
         loop {
             if told.replace(health) != Some(health) {
                 let state = json!({ "service": self.service, "instance": self.instance(), "health": health });
                 // A log that nobody reads is no reason to take the instance out of service.
-                let _ = output.value(&state, || {
-                    visible_name(&format!(
-                        "{} of {} is {}",
-                        self.instance(),
-                        self.service,
-                        health.as_str()
-                    ))
-                });
+                let text = format!("{} of {} is {}", self.instance(), self.service, health.as_str());
+                printer.log(move |output| output.value(&state, || visible_name(&text)));
             }
             tokio::time::sleep(self.ttl / 3).await;
-            health = self.health(Some(health), output).await;
+            health = self.health(Some(health), printer).await;
             registration.set_health(health);
             let failure = registration.failure();
             if let Some(error) = failure.as_ref().filter(|_| !failing) {
-                output.warn("unavailable", &format!("a heartbeat failed: {error}; still trying"));
+                printer.warn("unavailable", format!("a heartbeat failed: {error}; still trying"));
             }
             failing = failure.is_some();
         }
     }
 
-    async fn health(&self, before: Option<InstanceHealth>, output: &Output) -> InstanceHealth {
+    async fn health(&self, before: Option<InstanceHealth>, printer: &Printer) -> InstanceHealth {
         let Some(check) = &self.check else { return self.health };
         let Err(why) = shell::run(check, (self.ttl / 3).max(CHECK_MIN), true).await else {
             return self.health;
         };
         if before != Some(InstanceHealth::Critical) {
-            output.warn("check_failed", &format!("the check failed: {why}"));
+            printer.warn("check_failed", format!("the check failed: {why}"));
         }
         InstanceHealth::Critical
     }

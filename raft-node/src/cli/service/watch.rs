@@ -11,7 +11,8 @@ use super::{files, shell, show};
 use crate::cli::exit::Failure;
 use crate::cli::following::Outage;
 use crate::cli::output::Output;
-use crate::cli::signals::Signals;
+use crate::cli::printer::Printer;
+use crate::cli::signals::{Signals, exit_by};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -62,11 +63,14 @@ impl Watch {
     pub(crate) async fn run(self, client: &Client, output: &Output) -> Result<(), Failure> {
         let backend = self.check()?;
         let mut signals = Signals::listen().map_err(Failure::local)?;
-        tokio::select! {
-            ended = Box::pin(self.follow(client, backend.as_ref(), output)) => ended,
+        let printer = Printer::start(output);
+        let ended = tokio::select! {
+            ended = Box::pin(self.follow(client, backend.as_ref(), Outage::new(output), &printer)) => ended,
             // A file is written without an await, so none is half done.
-            _ = signals.next() => Ok(()),
-        }
+            signal = signals.next() => if self.once { Err(exit_by(signal)) } else { Ok(()) },
+        };
+        printer.flush().await;
+        ended
     }
 
     /// Refuses a line that would replace somebody's main configuration.
@@ -90,13 +94,20 @@ impl Watch {
         Backend::new(name, &self.backend_line).map(Some).map_err(Failure::Usage)
     }
 
-    async fn follow(&self, client: &Client, backend: Option<&Backend>, output: &Output) -> Result<(), Failure> {
-        let (mut discovery, mut outage) = (client.discover(&self.service, false), Outage::new(output));
+    async fn follow(
+        &self,
+        client: &Client,
+        backend: Option<&Backend>,
+        mut outage: Outage,
+        printer: &Printer,
+    ) -> Result<(), Failure> {
+        let mut discovery = client.discover(&self.service, false);
+        let mut outlast = |answer| outage.outlast_telling(answer, |text| printer.warn("unavailable", text));
         let mut service = loop {
             match discovery.next().await {
                 first if self.once => break first?,
                 first => {
-                    if let Some(first) = outage.outlast(first)? {
+                    if let Some(first) = outlast(first)? {
                         break first;
                     }
                 }
@@ -105,8 +116,8 @@ impl Watch {
         // An earlier run may have ended between its write and its reload.
         let mut reload_due = true;
         // A file that cannot be written at the start is a mistake in the line; later it may be a full disk.
-        self.write(&service, backend, &mut reload_due, output)?;
-        self.tell(&service, output)?;
+        self.write(&service, backend, &mut reload_due, printer)?;
+        self.tell(&service, printer).await?;
         let mut done = self.reload(&mut reload_due).await;
         if self.once {
             return done;
@@ -114,7 +125,7 @@ impl Watch {
         loop {
             let failed = done.is_err();
             if let Err(Failure::Local(error)) = &done {
-                output.warn("local", &format!("{error:#}; trying again"));
+                printer.warn("local", format!("{error:#}; trying again"));
             }
             if backend.is_some() {
                 tokio::time::sleep(ROUND_MIN).await;
@@ -122,15 +133,15 @@ impl Watch {
             let mut changed = false;
             while !changed {
                 tokio::select! {
-                    next = discovery.next() => if let Some(next) = outage.outlast(next)? {
+                    next = discovery.next() => if let Some(next) = outlast(next)? {
                         (service, changed) = (next, true);
                     },
                     () = tokio::time::sleep(AGAIN_AFTER), if failed => break,
                 }
             }
-            done = self.write(&service, backend, &mut reload_due, output);
+            done = self.write(&service, backend, &mut reload_due, printer);
             if changed {
-                self.tell(&service, output)?;
+                self.tell(&service, printer).await?;
             }
             done = done.and(self.reload(&mut reload_due).await);
         }
@@ -141,7 +152,7 @@ impl Watch {
         service: &Service,
         backend: Option<&Backend>,
         reload_due: &mut bool,
-        output: &Output,
+        printer: &Printer,
     ) -> Result<(), Failure> {
         if self.haproxy.is_none() && self.prometheus.is_none() {
             return Ok(());
@@ -152,9 +163,9 @@ impl Watch {
                 Some(target) => targets.push(target),
                 None => {
                     let (name, address) = (&instance.instance, &instance.address);
-                    output.warn(
+                    printer.warn(
                         "left_out",
-                        &format!("{name} is left out: {address:?} is not a plain host and port"),
+                        format!("{name} is left out: {address:?} is not a plain host and port"),
                     );
                 }
             }
@@ -171,13 +182,14 @@ impl Watch {
     }
 
     /// Where files are kept, printing is only a log, and the files matter more.
-    fn tell(&self, service: &Service, output: &Output) -> Result<(), Failure> {
-        let shown = show(service, output);
-        if self.haproxy.is_some() || self.prometheus.is_some() {
-            Ok(())
-        } else {
-            shown
+    async fn tell(&self, service: &Service, printer: &Printer) -> Result<(), Failure> {
+        let service = service.clone();
+        let print = move |output: &Output| show(&service, output);
+        if self.haproxy.is_none() && self.prometheus.is_none() {
+            return printer.print(print).await;
         }
+        printer.log(print);
+        Ok(())
     }
 
     async fn reload(&self, due: &mut bool) -> Result<(), Failure> {
