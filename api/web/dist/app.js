@@ -1151,7 +1151,7 @@ var Transport = class {
       return { chunks: response.body.getReader(), close: close2, lost };
     });
   }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0 }, signal, take) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, take) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -1175,8 +1175,9 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
-      const budgetMs = Math.min(attemptMs + GRACE_MS + pollMs, leftMs);
-      const nodeMs = nodeTimeMs(Math.min(attemptMs + GRACE_MS, leftMs));
+      const answerMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(answerMs + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(answerMs);
       const began = performance.now();
       let movedAt = began;
       const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
@@ -1197,6 +1198,9 @@ var Transport = class {
       uncertain ||= outcome.again.uncertain;
       if (problem.code !== void 0 || last.code === void 0) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
+      }
+      if (uncertain && request.isOnce) {
+        throw new QuorateError({ ...last, outcome: "unknown" });
       }
       if (problem.code === "rate_limited") {
         pauseMs = Math.max(retryAfterMs, pauseAfter(throttled++, this.#random()));
@@ -1429,7 +1433,8 @@ var Quorate = class extends Store {
   async #call(method, path, [input = {}]) {
     const request = this.#request(method, path, input, void 0);
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
-    const times = { ...this.#times, waitMs, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs + waitMs };
+    const { deadlineMs = this.#times.deadlineMs + waitMs, attemptMaxMs } = input;
+    const times = { ...this.#times, waitMs, deadlineMs, attemptMaxMs };
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return text === "" ? void 0 : JSON.parse(text);
   }
@@ -1443,6 +1448,7 @@ var Quorate = class extends Store {
   #request(method, template, input, token) {
     const { path, query, body } = input;
     const headers = {};
+    const isOnce = method === "post" && template === "/v1/rooms/{room}/incoming";
     if (body !== void 0) {
       headers["content-type"] = "application/json";
     }
@@ -1450,7 +1456,7 @@ var Quorate = class extends Store {
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
-    } else if (!input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {
@@ -1460,6 +1466,7 @@ var Quorate = class extends Store {
       method: method.toUpperCase(),
       path: pathOf(template, path, query),
       headers,
+      isOnce,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };
     return withToken(request, token);

@@ -713,7 +713,7 @@ var Transport = class {
       return { chunks: response.body.getReader(), close, lost };
     });
   }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0 }, signal, take) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, take) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -737,8 +737,9 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
-      const budgetMs = Math.min(attemptMs + GRACE_MS + pollMs, leftMs);
-      const nodeMs = nodeTimeMs(Math.min(attemptMs + GRACE_MS, leftMs));
+      const answerMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(answerMs + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(answerMs);
       const began = performance.now();
       let movedAt = began;
       const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
@@ -759,6 +760,9 @@ var Transport = class {
       uncertain ||= outcome.again.uncertain;
       if (problem.code !== void 0 || last.code === void 0) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
+      }
+      if (uncertain && request.isOnce) {
+        throw new QuorateError({ ...last, outcome: "unknown" });
       }
       if (problem.code === "rate_limited") {
         pauseMs = Math.max(retryAfterMs, pauseAfter(throttled++, this.#random()));
@@ -991,7 +995,8 @@ var Quorate = class extends Store {
   async #call(method, path, [input = {}]) {
     const request = this.#request(method, path, input, void 0);
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
-    const times = { ...this.#times, waitMs, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs + waitMs };
+    const { deadlineMs = this.#times.deadlineMs + waitMs, attemptMaxMs } = input;
+    const times = { ...this.#times, waitMs, deadlineMs, attemptMaxMs };
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return text === "" ? void 0 : JSON.parse(text);
   }
@@ -1005,6 +1010,7 @@ var Quorate = class extends Store {
   #request(method, template, input, token) {
     const { path, query, body } = input;
     const headers = {};
+    const isOnce = method === "post" && template === "/v1/rooms/{room}/incoming";
     if (body !== void 0) {
       headers["content-type"] = "application/json";
     }
@@ -1012,7 +1018,7 @@ var Quorate = class extends Store {
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
-    } else if (!input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {
@@ -1022,6 +1028,7 @@ var Quorate = class extends Store {
       method: method.toUpperCase(),
       path: pathOf(template, path, query),
       headers,
+      isOnce,
       body: body === void 0 ? void 0 : JSON.stringify(body)
     };
     return withToken(request, token);
@@ -2762,20 +2769,24 @@ var TTL_MS = 1e4;
 var BEAT_MS_MAX = 1e4;
 var PAUSE_MIN_MS2 = 10;
 function beatOptions(ttlMs) {
-  return { deadlineMs: Math.min(Math.ceil(ttlMs / 3), BEAT_MS_MAX), withoutKey: true };
+  const deadlineMs = Math.min(Math.ceil(ttlMs / 2), BEAT_MS_MAX);
+  return { deadlineMs, attemptMaxMs: deadlineMs / 2, withoutKey: true };
 }
 var Heartbeat = class {
   #stopping = new AbortController();
   #ended;
+  /** Ends the pause before the next beat. */
+  #hurry = new AbortController();
   /** `sentAt`: when the last beat was sent, by `performance.now()`. */
   constructor(ttlMs, sentAt, beat, failed) {
     const { signal } = this.#stopping;
     const run = async () => {
       for (let nextAt = sentAt + ttlMs / 3; ; ) {
-        await rest(nextAt - performance.now(), signal);
+        await rest(nextAt - performance.now(), this.#hurry.signal);
         if (signal.aborted) {
           return;
         }
+        this.#hurry = new AbortController();
         const began = performance.now();
         nextAt = began + ttlMs / 3;
         try {
@@ -2788,9 +2799,14 @@ var Heartbeat = class {
     };
     this.#ended = run();
   }
+  /** Sends the next beat without its pause. */
+  hurry() {
+    this.#hurry.abort();
+  }
   /** Resolves when no beat is on its way. One that arrived after a removal would undo it. */
   stop() {
     this.#stopping.abort();
+    this.hurry();
     return this.#ended;
   }
 };
@@ -2848,6 +2864,10 @@ var Guard = class {
   release(options = {}) {
     this.#released ??= this.#release(options);
     return this.#released;
+  }
+  /** @internal Renews at once, to learn whether the grant is over. */
+  check() {
+    this.#heartbeat.hurry();
   }
   async #release(options) {
     this.#end(lockLost(`"${this.#grant.name}" was released`));
@@ -2931,9 +2951,12 @@ async function campaign(quorate, election, options) {
     hurry.abort();
   };
   const watching = new AbortController();
+  let guard;
   const watch = async () => {
     for await (const { leader } of watchElection(quorate, election, watching.signal)) {
-      if (leader?.id === id) {
+      if (guard && leader?.token !== guard.token) {
+        guard.check();
+      } else if (leader?.id === id) {
         wake();
       }
     }
@@ -2949,6 +2972,7 @@ async function campaign(quorate, election, options) {
         return stand(beatOptions(ttlMs));
       }, signal);
       signal?.throwIfAborted();
+      watched ??= watch().catch(() => void 0);
       if (state?.leader?.id === id) {
         const { token } = state.leader;
         const headers = ifLock(election, token);
@@ -2959,20 +2983,23 @@ async function campaign(quorate, election, options) {
           return ttlMs;
         };
         const release = (call) => withdraw({ ...call, headers });
-        return new Guard({ name: election, token, ttlMs, sentAt, renew, release });
+        guard = new Guard({ name: election, token, ttlMs, sentAt, renew, release });
+        guard.signal.addEventListener("abort", () => {
+          watching.abort();
+        });
+        return guard;
       }
-      watched ??= watch().catch(() => void 0);
       await rest(sentAt + ttlMs / 3 - performance.now(), hurry.signal);
       signal?.throwIfAborted();
     }
   } catch (error) {
+    watching.abort();
     if (signal?.aborted) {
       await withdraw(beatOptions(ttlMs)).catch(() => void 0);
     }
     throw error;
   } finally {
     signal?.removeEventListener("abort", wake);
-    watching.abort();
   }
 }
 function watchElection(quorate, election, signal) {
@@ -3017,6 +3044,7 @@ var Deadline = class _Deadline {
 var DELIVERIES_MAX = 1e3;
 var REASON_BYTES_MAX = 256;
 var DELAY_MS_MAX = 36e5;
+var VISIBILITY_USED = 0.9;
 var Consumer = class {
   #quorate;
   #path;
@@ -3030,6 +3058,8 @@ var Consumer = class {
   /** The ids that the next `ack` carries. They are gathered while the one before it is on its way. */
   #gathered = [];
   #acknowledged = Promise.resolve();
+  /** The member stops, and an `ack` has reached no node. It sends no later one. */
+  #hasGivenUp = false;
   constructor(quorate, group, handler, options) {
     this.#quorate = quorate;
     this.#path = { group };
@@ -3063,7 +3093,7 @@ var Consumer = class {
         if (answer?.lost) {
           this.#tellLost(answer.lost);
         }
-        this.#begin(answer?.deliveries ?? [], new Deadline(group.visibility_ms));
+        this.#begin(answer?.deliveries ?? [], new Deadline(group.visibility_ms * VISIBILITY_USED));
       }
     } finally {
       await Promise.all(this.#rooms.values());
@@ -3112,7 +3142,13 @@ var Consumer = class {
     }
     this.#acknowledged = this.#acknowledged.then(async () => {
       const body = { ids: this.#gathered.splice(0) };
-      await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
+      const send = async () => {
+        await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
+        return true;
+      };
+      if (!this.#hasGivenUp) {
+        this.#hasGivenUp = !await patiently(send, this.#options.signal, this.#report);
+      }
     }).catch(this.#report);
   }
   /** Nodes take the later deliveries of its room back with it. */
@@ -3405,14 +3441,20 @@ var Registration = class _Registration {
   }
 };
 async function* watchService(quorate, service, signal) {
+  const read2 = (position2) => {
+    const query = { healthy: "true", position: position2, wait_ms: position2 === void 0 ? 0 : POLL_MS };
+    return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
+  };
+  const anew = (error) => {
+    if (!hasCode(error, "position_expired")) {
+      throw error;
+    }
+    return read2();
+  };
   let position;
   let shown;
   for (; ; ) {
-    const query = { healthy: "true", position, wait_ms: position === void 0 ? 0 : POLL_MS };
-    const answer = await patiently(
-      () => quorate.get("/v1/services/{service}", { path: { service }, query, signal }),
-      signal
-    );
+    const answer = await patiently(() => read2(position).catch(anew), signal);
     if (!answer) {
       return;
     }

@@ -35,6 +35,8 @@ export interface CallOptions {
   headers?: Record<string, string>;
   /** @internal Repeating the write changes nothing, so it gets no `Idempotency-Key`. */
   withoutKey?: boolean;
+  /** @internal Ends an attempt sooner than the client's `attemptMs` would. */
+  attemptMaxMs?: number;
 }
 
 /** The JSON that a route takes. */

@@ -203,7 +203,8 @@ export class Quorate extends Store {
   ): Promise<Answer<M, P>> {
     const request = this.#request(method, path, input, undefined);
     const { wait_ms: waitMs = 0 } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
-    const times = { ...this.#times, waitMs, deadlineMs: input.deadlineMs ?? this.#times.deadlineMs + waitMs };
+    const { deadlineMs = this.#times.deadlineMs + waitMs, attemptMaxMs } = input;
+    const times = { ...this.#times, waitMs, deadlineMs, attemptMaxMs };
     // All attempts have the same key.
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return (text === "" ? undefined : JSON.parse(text)) as Answer<M, P>;
@@ -220,6 +221,8 @@ export class Quorate extends Store {
   #request(method: Method, template: string, input: AnyInput, token: string | undefined): Request {
     const { path, query, body } = input;
     const headers: Record<string, string> = {};
+    // It takes no key, and a late attempt would replace the URL that the caller got.
+    const isOnce = method === "post" && template === "/v1/rooms/{room}/incoming";
     if (body !== undefined) {
       headers["content-type"] = "application/json";
     }
@@ -228,7 +231,7 @@ export class Quorate extends Store {
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
-    } else if (!input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
+    } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
     }
     for (const [name, value] of Object.entries(input.headers ?? {})) {
@@ -238,6 +241,7 @@ export class Quorate extends Store {
       method: method.toUpperCase(),
       path: pathOf(template, path, query),
       headers,
+      isOnce,
       body: body === undefined ? undefined : JSON.stringify(body),
     };
     return withToken(request, token);

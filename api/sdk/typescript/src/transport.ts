@@ -22,6 +22,8 @@ export interface Request {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
+  /** The exception: it is not repeated after an attempt that may have been applied. */
+  readonly isOnce?: boolean;
   /** For a file, in either direction. */
   readonly transfer?: Transfer;
 }
@@ -33,6 +35,8 @@ export interface Times {
   readonly attemptMs: number;
   /** The request asks the node to wait so long, and each attempt may take that much longer. */
   readonly waitMs?: number;
+  /** Bounds one attempt together with its grace. */
+  readonly attemptMaxMs?: number;
 }
 
 export interface Stream {
@@ -93,7 +97,7 @@ export class Transport {
 
   async #perform<T>(
     request: Request,
-    { deadlineMs, attemptMs, waitMs: pollMs = 0 }: Times,
+    { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }: Times,
     signal: AbortSignal | undefined,
     take: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
   ): Promise<T> {
@@ -121,9 +125,10 @@ export class Transport {
         // Other requests may have learnt more meanwhile.
         continue;
       }
-      const budgetMs = Math.min(attemptMs + GRACE_MS + pollMs, leftMs);
+      const answerMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(answerMs + pollMs, leftMs);
       // The node adds the wait by itself.
-      const nodeMs = nodeTimeMs(Math.min(attemptMs + GRACE_MS, leftMs));
+      const nodeMs = nodeTimeMs(answerMs);
       const began = performance.now();
       let movedAt = began;
       const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
@@ -145,6 +150,9 @@ export class Transport {
       // Why a living node cannot serve says more than that another one is dead.
       if (problem.code !== undefined || last.code === undefined) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
+      }
+      if (uncertain && request.isOnce) {
+        throw new QuorateError({ ...last, outcome: "unknown" });
       }
       if (problem.code === "rate_limited") {
         // The caller asks too much, wherever it asks.

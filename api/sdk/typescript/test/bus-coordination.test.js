@@ -99,6 +99,16 @@ test("a guard that reaches no node gives up before the next holder gets the lock
   assert.equal((await lockOf(name)).holders[0].token, second.token);
 });
 
+test("a guard goes on at another node when its own falls silent", SLOW, async (t) => {
+  const line = await startLine(cluster.urls[0]);
+  t.after(() => line.close());
+  const far = await newBus(cluster, { nodes: [line.url, cluster.urls[1]] });
+  const guard = await kept(t, far.lock(newName(), { ttlMs: 2400 }));
+  line.isSilent = true;
+  await eventually(t, () => far.quorate.node !== line.url || !guard.isHeld);
+  assert.ok(guard.isHeld);
+});
+
 test("a guard hears why its lock was broken", SLOW, async (t) => {
   const lock = newName();
   const { signal } = await kept(t, bus.lock(lock, { ttlMs: TTL_MS }));
@@ -127,9 +137,9 @@ test("the next candidate leads at once, and one that gave up does not", SLOW, as
   assert.deepEqual(leader, { id: "third", token, data: { port: 3 } });
 });
 
-test("a leader that was withdrawn hears of it, and does not stand again", SLOW, async (t) => {
+test("a leader that was withdrawn hears of it at once, and does not stand again", SLOW, async (t) => {
   const election = newName();
-  const { signal } = await kept(t, bus.campaign(election, { id: "one", ttlMs: TTL_MS }));
+  const { signal } = await kept(t, bus.campaign(election, { id: "one", ttlMs: NEVER_MS }));
   const aborted = once(signal, "abort");
   await cluster.root.delete("/v1/elections/{election}/candidates/{id}", { path: { election, id: "one" } });
   await aborted;

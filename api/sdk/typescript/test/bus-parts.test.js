@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { test } from "node:test";
-import { CircuitBreaker, Deadline, QuorateError, WebhookError, verifyWebhook } from "../dist/index.js";
+import { Bus, CircuitBreaker, Deadline, QuorateError, WebhookError, verifyWebhook } from "../dist/index.js";
 
 const KEY = Buffer.from("twenty-four bytes of key");
 const SECRET = `whsec_${KEY.toString("base64")}`;
@@ -109,4 +109,17 @@ test("a deadline passes from service to service, and never grows", async (t) => 
   const { signal } = new Deadline(20);
   await (signal.aborted || once(signal, "abort"));
   assert.equal(signal.reason.name, "TimeoutError");
+});
+
+test("a watcher of a service begins again when its position has expired", async () => {
+  const bus = new Bus({ nodes: ["http://127.0.0.1:1"] });
+  let reads = 0;
+  bus.quorate.get = async (_, { query }) => {
+    if (query.position !== undefined) {
+      throw new QuorateError({ code: "position_expired", detail: "", retryable: false });
+    }
+    return { position: "1.1.1", instances: [(reads += 1)] };
+  };
+  const lists = bus.watchService("orders");
+  assert.deepEqual([(await lists.next()).value, (await lists.next()).value], [[1], [2]]);
 });

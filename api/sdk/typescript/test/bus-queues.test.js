@@ -149,6 +149,36 @@ test("deliveries whose answer was lost come at once, even after the call's deadl
   assert.deepEqual(seen, [["one", 1]]);
 });
 
+test("an ack that reaches no node is repeated before the later ones", SLOW, async (t) => {
+  const { name, group } = await newGroup();
+  await (await newRoom(bus)).send("one", "two");
+  const line = await startLine(cluster.urls[0]);
+  t.after(() => line.close());
+  const far = await newBus(cluster, { nodes: [line.url], deadlineMs: 500 });
+  const member = startConsumer(t, far.group(name), async ({ data }) => {
+    line.isCut = true;
+    line.cut();
+    if (data.text === "two") {
+      await eventually(t, () => member.errors.length > 0);
+      line.isCut = false;
+    }
+  });
+  await eventually(t, async () => (await group.get()).acked > 0);
+  await member.stop();
+  assert.equal((await group.get()).acked, 2);
+});
+
+test("making an incoming hook is not repeated once it may have happened", SLOW, async (t) => {
+  const line = await startLine(cluster.urls[0]);
+  t.after(() => line.close());
+  const { quorate } = await newBus(cluster, { nodes: [line.url, cluster.urls[0]] });
+  const { room } = await newRoom({ quorate });
+  const make = () => quorate.post("/v1/rooms/{room}/incoming", { path: { room }, body: { name: "builds" } });
+  assert.match((await make()).url, /\/in\//);
+  line.losesAnswers = true;
+  await assert.rejects(make(), { outcome: "unknown" });
+});
+
 test("a refusal ends the loop", SLOW, async () => {
   await assert.rejects(bus.group("nobody's").consume(assert.fail), { code: "not_found" });
   await assert.rejects(bus.group("nobody's").consume(assert.fail, { max: 0 }), RangeError);

@@ -14,7 +14,7 @@ export async function startLine(url) {
     node.on("data", (chunk) => {
       if (line.losesAnswers) {
         client.destroy();
-      } else {
+      } else if (!line.isSilent) {
         client.write(chunk);
       }
     });
@@ -37,6 +37,8 @@ export async function startLine(url) {
     isCut: false,
     /** Requests arrive, and the connection ends instead of an answer. */
     losesAnswers: false,
+    /** Requests arrive, and nothing comes back. */
+    isSilent: false,
     /** Ends the connections that there are. */
     cut() {
       for (const socket of sockets) {

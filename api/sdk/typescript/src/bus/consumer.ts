@@ -12,6 +12,8 @@ const DELIVERIES_MAX = 1000;
 const REASON_BYTES_MAX = 256;
 /** The longest `delay_ms` that nodes take. */
 const DELAY_MS_MAX = 3_600_000;
+/** Nodes count the visibility from before their answer, and the `ack` needs time too. */
+const VISIBILITY_USED = 0.9;
 
 export type Delivery = Change & { id: string; attempt: number };
 
@@ -49,6 +51,8 @@ export class Consumer {
   /** The ids that the next `ack` carries. They are gathered while the one before it is on its way. */
   #gathered: string[] = [];
   #acknowledged = Promise.resolve();
+  /** The member stops, and an `ack` has reached no node. It sends no later one. */
+  #hasGivenUp = false;
 
   constructor(quorate: Quorate, group: string, handler: Handler, options: ConsumeOptions) {
     this.#quorate = quorate;
@@ -85,7 +89,7 @@ export class Consumer {
         if (answer?.lost) {
           this.#tellLost(answer.lost);
         }
-        this.#begin((answer?.deliveries ?? []) as Delivery[], new Deadline(group.visibility_ms));
+        this.#begin((answer?.deliveries ?? []) as Delivery[], new Deadline(group.visibility_ms * VISIBILITY_USED));
       }
     } finally {
       // Giving them back instead would count as a failed attempt.
@@ -144,7 +148,14 @@ export class Consumer {
     this.#acknowledged = this.#acknowledged
       .then(async () => {
         const body = { ids: this.#gathered.splice(0) };
-        await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
+        const send = async () => {
+          await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
+          return true;
+        };
+        // If a later `ack` got through without this one, these changes would come again after their successors.
+        if (!this.#hasGivenUp) {
+          this.#hasGivenUp = !(await patiently(send, this.#options.signal, this.#report));
+        }
       })
       // The changes come again.
       .catch(this.#report);

@@ -33,10 +33,13 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
     hurry.abort();
   };
   const watching = new AbortController();
+  let guard: Guard | undefined;
   // The stream only says when to ask. If it is refused, the next heartbeat brings the news.
   const watch = async () => {
     for await (const { leader } of watchElection(quorate, election, watching.signal)) {
-      if (leader?.id === id) {
+      if (guard && leader?.token !== guard.token) {
+        guard.check();
+      } else if (leader?.id === id) {
         wake();
       }
     }
@@ -52,6 +55,7 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
         return stand(beatOptions(ttlMs));
       }, signal);
       signal?.throwIfAborted();
+      watched ??= watch().catch(() => undefined);
       if (state?.leader?.id === id) {
         const { token } = state.leader;
         // Without the condition, a late renewal would stand again, and a late withdrawal would end a later campaign.
@@ -63,13 +67,17 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
           return ttlMs;
         };
         const release = (call: CallOptions) => withdraw({ ...call, headers });
-        return new Guard({ name: election, token, ttlMs, sentAt, renew, release });
+        guard = new Guard({ name: election, token, ttlMs, sentAt, renew, release });
+        guard.signal.addEventListener("abort", () => {
+          watching.abort();
+        });
+        return guard;
       }
-      watched ??= watch().catch(() => undefined);
       await rest(sentAt + ttlMs / 3 - performance.now(), hurry.signal);
       signal?.throwIfAborted();
     }
   } catch (error) {
+    watching.abort();
     if (signal?.aborted) {
       // If this fails, the ttl ends the candidate.
       await withdraw(beatOptions(ttlMs)).catch(() => undefined);
@@ -77,7 +85,6 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
     throw error;
   } finally {
     signal?.removeEventListener("abort", wake);
-    watching.abort();
   }
 }
 

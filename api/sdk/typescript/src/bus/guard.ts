@@ -77,6 +77,11 @@ export class Guard {
     return this.#released;
   }
 
+  /** @internal Renews at once, to learn whether the grant is over. */
+  check(): void {
+    this.#heartbeat.hurry();
+  }
+
   async #release(options: CallOptions): Promise<void> {
     this.#end(lockLost(`"${this.#grant.name}" was released`));
     await this.#heartbeat.stop();

@@ -7,15 +7,18 @@ const BEAT_MS_MAX = 10_000;
 /** Beats that fail at once are not repeated faster than this. */
 const PAUSE_MIN_MS = 10;
 
-/** The options of one beat: it is short, so that a silent node leaves time to ask another one. */
+/** The options of one beat: after a silent node, it has as much time again for another one. */
 export function beatOptions(ttlMs: number): CallOptions {
-  return { deadlineMs: Math.min(Math.ceil(ttlMs / 3), BEAT_MS_MAX), withoutKey: true };
+  const deadlineMs = Math.min(Math.ceil(ttlMs / 2), BEAT_MS_MAX);
+  return { deadlineMs, attemptMaxMs: deadlineMs / 2, withoutKey: true };
 }
 
 /** Repeats a call every third of a ttl, and at once after a failure that may pass. */
 export class Heartbeat {
   readonly #stopping = new AbortController();
   readonly #ended: Promise<void>;
+  /** Ends the pause before the next beat. */
+  #hurry = new AbortController();
 
   /** `sentAt`: when the last beat was sent, by `performance.now()`. */
   constructor(
@@ -27,10 +30,11 @@ export class Heartbeat {
     const { signal } = this.#stopping;
     const run = async () => {
       for (let nextAt = sentAt + ttlMs / 3; ;) {
-        await rest(nextAt - performance.now(), signal);
+        await rest(nextAt - performance.now(), this.#hurry.signal);
         if (signal.aborted) {
           return;
         }
+        this.#hurry = new AbortController();
         const began = performance.now();
         nextAt = began + ttlMs / 3;
         try {
@@ -44,9 +48,15 @@ export class Heartbeat {
     this.#ended = run();
   }
 
+  /** Sends the next beat without its pause. */
+  hurry(): void {
+    this.#hurry.abort();
+  }
+
   /** Resolves when no beat is on its way. One that arrived after a removal would undo it. */
   stop(): Promise<void> {
     this.#stopping.abort();
+    this.hurry();
     return this.#ended;
   }
 }

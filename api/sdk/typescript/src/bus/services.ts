@@ -101,14 +101,21 @@ export async function* watchService(
   service: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Instance[], void> {
+  const read = (position?: string) => {
+    const query = { healthy: "true", position, wait_ms: position === undefined ? 0 : POLL_MS } as const;
+    return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
+  };
+  // After a restore, the old position means nothing.
+  const anew = (error: unknown) => {
+    if (!hasCode(error, "position_expired")) {
+      throw error;
+    }
+    return read();
+  };
   let position: string | undefined;
   let shown: string | undefined;
   for (;;) {
-    const query = { healthy: "true", position, wait_ms: position === undefined ? 0 : POLL_MS } as const;
-    const answer = await patiently(
-      () => quorate.get("/v1/services/{service}", { path: { service }, query, signal }),
-      signal,
-    );
+    const answer = await patiently(() => read(position).catch(anew), signal);
     if (!answer) {
       return;
     }
