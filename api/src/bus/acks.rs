@@ -19,7 +19,7 @@ use crate::replica::WriteOptions;
 use crate::request::{Call, WriteIntent};
 
 /// From one command's answer to the next command. The first acknowledgement after a quiet time does not wait.
-const GATHERED_FOR: Duration = Duration::from_millis(20);
+const GATHERED_FOR: Duration = Duration::from_millis(50);
 /// Pairs of caller and group. Further ones are proposed one by one, as is what no longer fits into a command.
 const GATHERINGS_MAX: usize = 4096;
 

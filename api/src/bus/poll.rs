@@ -13,7 +13,7 @@ use crate::request::{Call, ReadIntent};
 use crate::watching::{Watch, Woken};
 
 /// The least time between two looks of one poll.
-const PACE: Duration = Duration::from_millis(20);
+const PACE: Duration = Duration::from_millis(50);
 /// Groups share so many turns, by the hash of their names, so that no table grows with them.
 const TURNS: usize = 256;
 

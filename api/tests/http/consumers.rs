@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::caller::{Node, Reply, in_time};
 use crate::changes::{ANN, each, put, until, until_waiting};
+use crate::stream::limits;
 
 const GROUP: &str = "/v1/consumers/mailer";
 
@@ -62,6 +63,16 @@ async fn one_member_at_a_time_has_a_room_and_what_is_not_acknowledged_comes_agai
     let counted = ["pending", "delivered", "redelivered", "acked"].map(|name| group[name].clone());
     assert_eq!(counted, [1, 4, 1, 2]);
     assert_eq!(node.get("/v1/consumers").await.json(), json!({ "consumers": [group] }));
+}
+
+#[tokio::test]
+async fn deliveries_without_room_in_an_answer_count_as_no_attempt() {
+    let node = Node::furnished_with(limits(|limits| limits.answers_bytes_max = 100 << 10)).await;
+    put(&node, GROUP, json!({"events": ["message"]})).await;
+    let long = "x".repeat(60 << 10);
+    node.say("hall", &[&long, &long]).await;
+    post(&node, "next", json!({})).await.expect(429);
+    assert_eq!(each(&next(&node, json!({"max": 1})).await, "/attempt"), [1]);
 }
 
 #[tokio::test]

@@ -44,6 +44,7 @@ mod names;
 mod notifications;
 mod pages;
 mod paused_leader;
+mod quiet_ttl;
 mod refused_changes;
 mod released;
 mod replaced_node;

@@ -80,10 +80,12 @@ fn taker(caller: &Caller, key: Option<String>) -> u128 {
     })
 }
 
+/// Gives back what is not in the answer. Otherwise it would time out, and count as a failure that no member has seen.
 async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Result<Response, Problem> {
-    let Taken { deliveries, lost } = taken;
-    let contents = contents(call, deliveries.iter().map(|it| it.item).collect(), at).await?;
-    let (sent, unsent) = deliveries.split_at(contents.len());
+    let answer = answer_with(call, &taken, at).await;
+    let (sent, unsent) = taken
+        .deliveries
+        .split_at(answer.as_ref().map_or(0, |(_, count)| *count));
     if !unsent.is_empty() {
         let unsent = unsent.iter().map(|delivery| delivery.id).collect();
         let give_back = SettleDeliveries {
@@ -96,6 +98,13 @@ async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Resul
     let repeated = sent.iter().filter(|delivery| delivery.attempt > 1).count() as u64;
     call.app.bus.redeliveries.inc_by(repeated);
     call.app.bus.deliveries.inc_by(sent.len() as u64 - repeated);
+    answer.map(|(response, _)| response)
+}
+
+/// The answer, and how many of the deliveries fit into it.
+async fn answer_with(call: &Call, taken: &Taken, at: Position) -> Result<(Response, usize), Problem> {
+    let contents = contents(call, taken.deliveries.iter().map(|it| it.item).collect(), at).await?;
+    let count = contents.len();
     let written = |(delivery, change): (&Delivery, Shown)| {
         Object::default()
             .field("id", &delivery.id.to_string())
@@ -103,10 +112,10 @@ async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Resul
             .change(change)
     };
     let body = Object::default()
-        .list("deliveries", sent.iter().zip(contents).map(written))
-        .optional("lost", lost.map(shown_lost));
+        .list("deliveries", taken.deliveries.iter().zip(contents).map(written))
+        .optional("lost", taken.lost.map(shown_lost));
     let response = reply::json_bytes(StatusCode::OK, body.end()).with_position(at);
-    answer::held(&call.app.answers, response)
+    Ok((answer::held(&call.app.answers, response)?, count))
 }
 
 pub(super) async fn ack(call: Call) -> Result<Response, Problem> {

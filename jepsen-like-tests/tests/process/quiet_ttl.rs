@@ -1,0 +1,40 @@
+//! Nothing is written for a while, then the leader is killed: a ttl goes on where it was, and does not begin again.
+
+use anyhow::{Context, Result, ensure};
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::Call;
+use quorate_torture::wait::eventually;
+use serde_json::json;
+
+use crate::{CLUSTER_VERSION, SOON};
+
+const RECORD: &str = "/v1/records/offers/tea";
+const TTL_MS: u64 = 16_000;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_failover_in_a_quiet_store_does_not_begin_a_ttl_again() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    let old = cluster.leader().await.unwrap();
+    let put = Call::put(RECORD, &json!({ "value": 1, "ttl_ms": TTL_MS }));
+    cluster.expect(old, put, 200).await.unwrap();
+    let has_aged = async || {
+        ensure!(left_ms(&cluster, old).await? <= TTL_MS - 3000, "it is still young");
+        Ok(())
+    };
+    eventually("three seconds of the ttl pass", SOON, has_aged)
+        .await
+        .unwrap();
+
+    cluster.kill(old).await.unwrap();
+    let new = cluster.leader_after(old).await.unwrap();
+    // A write shows the new leader's clock.
+    cluster.create_room(new, "after").await.unwrap();
+    let left = left_ms(&cluster, new).await.unwrap();
+    assert!(left <= TTL_MS - 1000, "{left} ms are left");
+}
+
+async fn left_ms(cluster: &Cluster, node: u64) -> Result<u64> {
+    let record = cluster.expect(node, Call::get(RECORD), 200).await?.json()?;
+    record["expires_in_ms"].as_u64().context("the record has no ttl")
+}
