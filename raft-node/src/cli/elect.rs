@@ -44,7 +44,7 @@ const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
           override_usage = "quorate elect [OPTIONS] <ELECTION> -- <COMMAND>...\n       quorate elect <ELECTION> --show|--watch")]
 pub(crate) struct Elect {
     election: String,
-    /// The candidate's name, which no other process may have [default: user@host:pid and a random part]
+    /// The candidate's name, which no other process may have. Default: user@host:pid and a random part
     #[arg(long, conflicts_with_all = ["show", "watch"])]
     id: Option<String>,
     /// After so long without a sign of life, the next candidate leads: 1s to 60m

@@ -307,7 +307,7 @@ keys! {
     /// A candidate, by the changes that made the election and the candidate.
     Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, ByItself;
 
-    /// A record, by its collection and key: see [`joined`].
+    /// A record, by its collection and key: see `joined`.
     Record<'a> { name: &'a str } = 0x90, RecordRow = 175, ByItself;
     /// A record with a ttl, by its last change.
     RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, ByItself;
@@ -316,7 +316,7 @@ keys! {
     Services {} = 0x92, ServicesRow = 177, ByItself;
     /// A service that has instances.
     Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, ByItself;
-    /// An instance, by its service and name: see [`joined`].
+    /// An instance, by its service and name: see `joined`.
     Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, ByItself;
     /// The same, by its last change.
     InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, ByItself;
