@@ -20,8 +20,10 @@ use crate::view::View;
 use crate::{fields, names, user_data};
 
 pub const KEY_BYTES_MAX: usize = 256;
-/// As long as a message's text, so that a page of 500 stays at 32 MiB.
+/// As long as a message's text.
 pub const VALUE_BYTES_MAX: usize = user_data::VALUE_BYTES_MAX;
+/// A page ends with the record that brings its values above this. Parsed JSON takes many times the memory of its text.
+const PAGE_BYTES_MAX: usize = 4 << 20;
 pub const TTL_MS_MIN: u64 = 100;
 /// A year.
 pub const TTL_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1000;
@@ -249,7 +251,22 @@ impl Ask for ListRecords {
             let (collection, key) = parted(at::Record::decode(place)?.name)?;
             Ok(RecordRow::from_bytes(value)?.shown(collection, key, system.elapsed_ms))
         };
-        Ok(list(read, group, after, self.limit, record, |last| last.key.clone())?)
+        let mut page = list(read, group, after, self.limit, record, |last| last.key.clone())?;
+        let mut bytes = 0;
+        let fills = |record: &Record| {
+            bytes += record.value.len();
+            bytes >= PAGE_BYTES_MAX
+        };
+        if let Some(last) = page
+            .items
+            .iter()
+            .position(fills)
+            .filter(|last| last + 1 < page.items.len())
+        {
+            page.items.truncate(last + 1);
+            page.next = Some(page.items[last].key.clone());
+        }
+        Ok(page)
     }
 }
 

@@ -15,6 +15,7 @@ use super::{contents, parsed, shown_lost, within};
 use crate::bus::poll::{self, Poll};
 use crate::bus::written::Object;
 use crate::bus::{acks, scope_of};
+use crate::header_names::IDEMPOTENCY_KEY;
 use crate::operation::WAIT_MS_MAX;
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -83,6 +84,10 @@ fn taker(caller: &Caller, key: Option<String>) -> u128 {
 /// Gives back what is not in the answer. Otherwise it would time out, and count as a failure that no member has seen.
 async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Result<Response, Problem> {
     let answer = answer_with(call, &taken, at).await;
+    // A repetition under the key gets the same deliveries, and must not lose them to a command that comes late.
+    if answer.is_err() && call.parts.headers.contains_key(IDEMPOTENCY_KEY) {
+        return answer.map(|(response, _)| response);
+    }
     let (sent, unsent) = taken
         .deliveries
         .split_at(answer.as_ref().map_or(0, |(_, count)| *count));

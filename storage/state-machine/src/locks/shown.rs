@@ -182,7 +182,10 @@ fn page(State { read, system, .. }: &State<'_>, after: Option<&str>, limit: u32)
     let after = after.map(|name| at::LockName { name }.encode(read.space));
     let lock = |_: &[u8], value: &[u8]| {
         let LockNameRow { lock } = LockNameRow::from_bytes(value)?;
-        Ok(Some(shown(read, system, lock)?))
+        let mut lock = shown(read, system, lock)?;
+        // With their data, a page could have 200 MB.
+        lock.sharers.iter_mut().for_each(|sharer| sharer.data = None);
+        Ok(Some(lock))
     };
     let all = Group::all::<at::LockName>();
     list(read, all, after, limit, lock, |last| last.lock.lock.clone())

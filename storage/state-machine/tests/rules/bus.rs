@@ -8,15 +8,16 @@ use quorate_state_machine::query::{Standing, standing};
 use quorate_state_machine::services::INSTANCES_MAX;
 use quorate_state_machine::{
     BreakLock, Caller, Code, Command, Condition, DeleteCandidate, DeleteInstance, DeleteRecord, Election, EntryMeta,
-    GetElection, GetFullLock, GetRecord, GetService, Health, Instance, ListRecords, ListServices, Outcome,
-    PutCandidate, PutInstance, PutRecord, Record, Revision, Seq, SpaceId, Subject, Topic, Transact, Transacted,
+    GetElection, GetFullLock, GetRecord, GetService, Health, Instance, ListFullLocks, ListRecords, ListServices,
+    Outcome, PutCandidate, PutInstance, PutRecord, Record, Revision, Seq, SpaceId, Subject, Topic, Transact,
+    Transacted,
 };
 
 use crate::line::Part;
 use crate::new_life::begin_anew;
 use crate::scripts::{envelope, word};
 use crate::show::{self, optional, quoted, token};
-use crate::world::World;
+use crate::world::{World, root};
 
 pub(crate) fn command(verb: &str, part: &mut Part) -> Option<Command> {
     Some(match verb {
@@ -313,4 +314,42 @@ fn after_a_restore_records_still_expire_and_nobody_leads() {
         other => panic!("{other:?}"),
     };
     assert!(leader(run(&mut world, 5000, "stand billing a")) > leader(run(&mut old, 0, "stand billing a")));
+}
+
+#[test]
+fn a_page_of_large_records_ends_early_and_leaves_out_nothing() {
+    let (mut world, value) = (world(), format!("\"{}\"", "x".repeat((64 << 10) - 2)));
+    for key in 100..170 {
+        let put = PutRecord {
+            collection: "large".to_owned(),
+            key: key.to_string(),
+            value: value.clone(),
+            ttl_ms: None,
+        };
+        world.apply(EntryMeta::default(), &root(put.into())).response.unwrap();
+    }
+    let page = |after| {
+        let question = ListRecords {
+            collection: "large".to_owned(),
+            prefix: String::new(),
+            after,
+            limit: 500,
+        };
+        world.query(Caller::Root, question).answer.unwrap()
+    };
+    let first = page(None);
+    assert_eq!((first.items.len(), first.next.as_deref()), (64, Some("163")));
+    let rest = page(first.next);
+    assert_eq!((rest.items.len(), rest.next), (6, None));
+}
+
+#[test]
+fn a_list_of_locks_leaves_out_the_data_of_sharers() {
+    let mut world = world();
+    run(&mut world, 0, "share schema a ttl=1000 data=1").response.unwrap();
+    let lock = "schema".to_owned();
+    let alone = world.query(Caller::Root, GetFullLock { lock }).answer.unwrap();
+    assert_eq!(alone.sharers[0].data.as_deref(), Some("1"));
+    let listed = world.query(Caller::Root, ListFullLocks { after: None, limit: 1 });
+    assert_eq!(listed.answer.unwrap().items[0].sharers[0].data, None);
 }
