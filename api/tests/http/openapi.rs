@@ -1,5 +1,5 @@
 //! The interface's description of itself agrees with what is there: the routes, the answers, the
-//! errors, docs/API.md and docs/BUS.md. That every answer of every test is as the document says is `contract`'s.
+//! errors, docs/api and docs/BUS.md. That every answer of every test is as the document says is `contract`'s.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,20 @@ use serde_json::{Value, json};
 use crate::caller::Node;
 use crate::contract;
 
-const API_MD: &str = include_str!("../../../docs/API.md");
 const BUS_MD: &str = include_str!("../../../docs/BUS.md");
+
+/// docs/API.md and all its chapters. The folder is listed, so that no new chapter escapes the tests.
+fn api_chapters() -> String {
+    let docs = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
+    let entries = std::fs::read_dir(docs.join("api")).unwrap();
+    entries
+        .map(|entry| entry.unwrap().path())
+        .filter(|path| path.extension().is_some_and(|extension| extension == "md"))
+        .chain([docs.join("API.md")])
+        .map(|path| std::fs::read_to_string(path).unwrap())
+        .collect::<Vec<_>>()
+        .join("\n")
+}
 
 /// Method, path and what the document says of them.
 pub(crate) fn operations(document: &Value) -> Vec<(String, &str, &Value)> {
@@ -142,7 +154,8 @@ async fn the_routes_are_those_of_the_document() {
 
 /// `GET /v1/rooms/{room}` and the like, as they begin a line of a block of code.
 fn routes_of_the_docs() -> BTreeSet<(String, String)> {
-    let lines = API_MD.lines().chain(BUS_MD.lines()).filter_map(|line| {
+    let chapters = api_chapters();
+    let lines = chapters.lines().chain(BUS_MD.lines()).filter_map(|line| {
         let (methods, rest) = line.split_once(' ')?;
         let path = rest.trim_start().split([' ', '[', '?']).next()?;
         path.starts_with('/').then_some((methods, path))
@@ -166,11 +179,11 @@ async fn the_docs_have_the_same_routes() {
     let missing: Vec<_> = described.difference(&written).collect();
     assert!(
         missing.is_empty(),
-        "neither in docs/API.md nor in docs/BUS.md: {missing:?}"
+        "neither in docs/api nor in docs/BUS.md: {missing:?}"
     );
     let invented: Vec<_> = written.difference(&described).collect();
     assert!(invented.is_empty(), "in the docs, and no routes: {invented:?}");
-    assert!(API_MD.contains("`/api/users`"));
+    assert!(api_chapters().contains("`/api/users`"));
 }
 
 #[tokio::test]
@@ -191,11 +204,11 @@ async fn the_codes_of_errors_are_the_same_everywhere() {
     let described = document["components"]["schemas"]["Problem"]["properties"]["code"]["enum"].as_array();
     let described: BTreeSet<&str> = described.unwrap().iter().map(|code| code.as_str().unwrap()).collect();
     assert_eq!(described, in_code);
-    let tables: String = API_MD.lines().filter(|line| line.starts_with('|')).collect();
+    let tables: String = api_chapters().lines().filter(|line| line.starts_with('|')).collect();
     for code in in_code {
         assert!(
             tables.contains(&format!("`{code}`")),
-            "{code} is in no table of docs/API.md"
+            "{code} is in no table of docs/api"
         );
     }
 }
