@@ -1,0 +1,101 @@
+"""What cluster-scripts/check-docs runs, in the root of the clone. Standard input has the output of `git ls-files -z`."""
+
+import posixpath
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import unquote
+
+SUMMARY = "docs/SUMMARY.md"
+WORDS_MAX = 2000
+# Chapters that may be longer. One that no longer needs it must leave this list.
+LONG_CHAPTERS: set[str] = {"docs/PERFORMANCE.md"}
+
+FENCE = re.compile(r"\s*(`{3,}(?=[^`]*$)|~{3,})")
+CODE_SPAN = re.compile(r"(?<!`)(`+)(?!`)(?:(?!\n\n).)+?(?<!`)\1(?!`)", re.DOTALL)
+# `[text](target)`, `[label]: target`, and `href` or `src` in HTML.
+LINK = re.compile(r"""\]\(\s*(?:<([^>]*)>|([^)\s]+))|^ {0,3}\[[^\]^]+\]: +(\S+)|\b(?:href|src)="([^"]+)\"""", re.MULTILINE)
+ELSEWHERE = re.compile(r"[a-z][a-z0-9+.-]*:|//", re.IGNORECASE)
+
+
+def without_blocks(markdown: str) -> str:
+    """Empties the lines of fenced code, so that the others keep their numbers."""
+    lines: list[str] = []
+    opened = ""
+    for line in markdown.split("\n"):
+        fence = FENCE.match(line)
+        lines.append("" if opened or fence else line)
+        if fence and not opened:
+            opened = fence[1]
+        elif fence and fence[1].startswith(opened) and line.strip() == fence[1]:
+            opened = ""
+    return "\n".join(lines)
+
+
+def anchors(markdown: str) -> set[str]:
+    """As GitHub and mdBook make them of headings: a repeated one gets -1, -2 and so on."""
+    found: set[str] = set()
+    for heading in re.findall(r"^#{1,6} +(.*?) *$", without_blocks(markdown), re.MULTILINE):
+        text = re.sub(r"\]\([^)]*\)", "", heading)
+        anchor = first = re.sub(r"[^\w\- ]", "", text.lower()).replace(" ", "-")
+        repeats = 0
+        while anchor in found:
+            repeats += 1
+            anchor = f"{first}-{repeats}"
+        found.add(anchor)
+    return found
+
+
+def links(page: str, markdown: str) -> Iterator[tuple[int, str, str]]:
+    """Line, path from the root and anchor of each link that has no scheme or host."""
+    prose = CODE_SPAN.sub(lambda span: "\n" * span[0].count("\n"), without_blocks(markdown))
+    for link in LINK.finditer(prose):
+        target = "".join(link.groups(""))
+        if ELSEWHERE.match(target):
+            continue
+        path, _, anchor = target.partition("#")
+        path = posixpath.normpath(posixpath.join(posixpath.dirname(page), unquote(path))) if path else page
+        yield prose.count("\n", 0, link.start()) + 1, path, unquote(anchor)
+
+
+def broken_links(pages: dict[str, str], files: set[str]) -> Iterator[str]:
+    known = files | {folder.as_posix() for file in files for folder in Path(file).parents}
+    headings = {page: anchors(markdown) for page, markdown in pages.items()}
+    for page, markdown in pages.items():
+        for line, path, anchor in links(page, markdown):
+            if path not in known:
+                yield f"{page}:{line}: git tracks no {path}"
+            elif anchor and path in headings and anchor not in headings[path]:
+                yield f"{page}:{line}: {path} has no heading #{anchor}"
+
+
+def faults_of_chapters(pages: dict[str, str]) -> Iterator[str]:
+    listed = [path for _, path, _ in links(SUMMARY, pages.get(SUMMARY, ""))]
+    for page, markdown in pages.items():
+        if not page.startswith("docs/") or page == SUMMARY:
+            continue
+        if listed.count(page) != 1:
+            yield f"{page}: {SUMMARY} lists it {listed.count(page)} times, not once"
+        # Code counts. The bars of tables and the lines of drawings do not.
+        words = sum(1 for word in markdown.split() if re.search(r"\w", word))
+        if words > WORDS_MAX and page not in LONG_CHAPTERS:
+            yield f"{page}: {words} words are more than {WORDS_MAX}: split the chapter"
+        if words <= WORDS_MAX and page in LONG_CHAPTERS:
+            yield f"{page}: it is short enough now: take it out of LONG_CHAPTERS"
+
+
+def main() -> None:
+    # git also lists a file whose deletion is not staged yet.
+    files = {file for file in sys.stdin.read().split("\0") if file and Path(file).exists()}
+    pages = {file: Path(file).read_text(encoding="utf-8") for file in sorted(files) if file.endswith(".md")}
+    if not pages:
+        sys.exit("check-docs: git tracks no Markdown file here")
+    faults = [*broken_links(pages, files), *faults_of_chapters(pages)]
+    if faults:
+        sys.exit("\n".join([*faults, f"check-docs: faults: {len(faults)}"]))
+    print(f"the links of {len(pages)} pages lead somewhere, and every chapter is in the book")
+
+
+if __name__ == "__main__":
+    main()
