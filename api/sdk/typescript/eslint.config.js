@@ -8,7 +8,7 @@ const known =
   );
 
 export default tseslint.config(
-  { ignores: ["dist/", "src/schema.ts"] },
+  { ignores: ["dist/", "src/schema.ts", "test/released/"] },
   eslint.configs.recommended,
   {
     files: ["**/*.ts"],

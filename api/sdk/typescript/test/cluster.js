@@ -9,7 +9,7 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Quorate } from "../dist/index.js";
 
-const ROOT_TOKEN = "root-token-of-the-tests-0123456789abcdef";
+export const ROOT_TOKEN = "root-token-of-the-tests-0123456789abcdef";
 /** Generous: only something broken takes longer. */
 const READY_MS_MAX = 30_000;
 

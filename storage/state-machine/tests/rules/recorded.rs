@@ -26,7 +26,7 @@ use crate::random::Entry;
 use crate::world::{World, root};
 
 /// The newest cluster version that a release has. Hashes up to here never change.
-const RELEASED: u32 = 3;
+const RELEASED: u32 = 4;
 
 const WHAT_TO_DO: &str = "
 The same log now makes another state, so nodes of two builds would differ during an upgrade.

@@ -1,0 +1,51 @@
+//! Programs that were written against the released commit c424683. They must compile and run unchanged with every later
+//! build (docs/COMPATIBILITY.md). If one fails, repair the product, not the program.
+//!
+//! The programs lie in `c424683/`, where neither rustfmt nor lints may ask for an edit. This file gives them nodes and
+//! folders, and may change. The binary `quorate` must have been built.
+
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, clippy::large_futures)]
+#[path = "../c424683/mod.rs"]
+mod c424683;
+
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
+use std::process::Command;
+
+use quorate_state_machine::VERSION_MAX;
+use quorate_torture::cluster::Cluster;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_client_program_runs() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(VERSION_MAX.into()).await.unwrap();
+    let endpoints: Vec<String> = cluster.ids().into_iter().map(|id| cluster.node(id).url()).collect();
+    Box::pin(c424683::client::run(&endpoints)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_embedding_program_runs() {
+    // A node must know its ports before it starts. On a loopback address of this process nobody takes them meanwhile.
+    let [_, _, high, low] = std::process::id().to_be_bytes();
+    let listeners = [(); 2].map(|()| TcpListener::bind((Ipv4Addr::new(127, 8, high, low), 0)).unwrap());
+    let [client_addr, peer_addr] = listeners.map(|listener| listener.local_addr().unwrap());
+    let folder = tempfile::tempdir().unwrap();
+    let program = c424683::embedded::run(folder.path(), client_addr, peer_addr);
+    Box::pin(program).await.unwrap();
+}
+
+/// `SHA256SUMS` lists the programs, also the one in TypeScript, and the golden data.
+#[test]
+fn the_released_files_are_unchanged() {
+    let checked = Command::new("sha256sum")
+        .args(["--check", "--strict", "--quiet", "SHA256SUMS"])
+        .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")))
+        .status();
+    assert!(
+        checked.unwrap().success(),
+        "these files show what users of a release have: undo the edit, and keep the product compatible"
+    );
+}

@@ -1,0 +1,27 @@
+//! Compares an answer with the one that a released build gave.
+
+use serde_json::{Value, json};
+
+/// The first recorded value that is missing or different now. New fields are allowed, and a lock may have less time left.
+pub(super) fn lost(said: &Value, now: &Value, at: &str) -> Option<String> {
+    match (said, now) {
+        (Value::Object(said), Value::Object(_)) => said.iter().find_map(|(name, said)| match name.as_str() {
+            "expires_in_ms" => (now[name].as_u64().unwrap_or(0) == 0).then(|| format!("{at}: it has expired")),
+            _ => lost(said, &now[name], &format!("{at}/{name}")),
+        }),
+        (Value::Array(said), Value::Array(now)) if said.len() == now.len() => {
+            let mut pairs = said.iter().zip(now).enumerate();
+            pairs.find_map(|(place, (said, now))| lost(said, now, &format!("{at}/{place}")))
+        }
+        _ => (said != now).then(|| format!("{at}: was {said}, is {now}")),
+    }
+}
+
+#[test]
+fn what_is_lost_is_found() {
+    let said = json!({ "list": [{ "a": 1 }], "expires_in_ms": 9 });
+    let now = |a, ms| json!({ "list": [{ "a": a, "new": 2 }], "expires_in_ms": ms });
+    assert_eq!(lost(&said, &now(1, 7), ""), None);
+    assert_eq!(lost(&said, &now(3, 7), "").unwrap(), "/list/0/a: was 1, is 3");
+    assert!(lost(&said, &now(1, 0), "").is_some() && lost(&said, &json!({ "list": [] }), "").is_some());
+}

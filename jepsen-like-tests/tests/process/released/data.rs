@@ -1,0 +1,274 @@
+//! Data directories and backups of a released build open whole: every node gives the answers that were recorded with
+//! them (`want.json`), and the recorded tokens and positions still work.
+
+use std::path::Path;
+
+use quorate_torture::cli;
+use quorate_torture::cluster::{Cluster, built_binary};
+use quorate_torture::http::Call;
+use quorate_torture::wait::eventually;
+use quorate_torture::workload::messages;
+use reqwest::Method;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+
+use super::answers::lost;
+use super::{FORMAT_1, FORMAT_2, Release, Unpacked, by, golden, provided};
+use crate::backup::beginnings;
+use crate::{CLUSTER_VERSION, SOON};
+
+/// A hundred years, so that the recorded position stays in the journal.
+const KEEP_JOURNAL: [&str; 2] = ["--journal-age-max-s", "3153600000"];
+
+#[tokio::test]
+async fn golden_data_of_format_1_opens_whole() {
+    opens_whole(FORMAT_1, &golden()).await;
+}
+
+#[tokio::test]
+async fn golden_data_of_format_2_opens_whole() {
+    opens_whole(FORMAT_2, &golden()).await;
+}
+
+#[tokio::test]
+async fn the_golden_backup_of_format_2_restores() {
+    restores(FORMAT_2, &golden()).await;
+}
+
+#[tokio::test]
+async fn provided_data_of_format_1_opens_whole() {
+    let Some(folder) = provided() else { return };
+    opens_whole(FORMAT_1, &folder).await;
+}
+
+#[tokio::test]
+async fn provided_data_of_format_2_opens_whole() {
+    let Some(folder) = provided() else { return };
+    opens_whole(FORMAT_2, &folder).await;
+}
+
+#[tokio::test]
+async fn the_provided_backup_of_format_2_restores() {
+    let Some(folder) = provided() else { return };
+    restores(FORMAT_2, &folder).await;
+}
+
+async fn opens_whole(release: Release, from: &Path) {
+    let unpacked = Unpacked::data(release, from);
+    let recorded = Recorded::read(&unpacked);
+    let cluster = start(&unpacked.join("data")).await;
+    for id in cluster.ids() {
+        for question in recorded.questions() {
+            question.check(&cluster, id).await;
+        }
+        if release != FORMAT_1 {
+            recorded.check_files(&cluster, id).await;
+            recorded.check_feed(&cluster, id).await;
+        }
+    }
+    cluster.verify().await.unwrap();
+
+    // Writes come last, because they change the answers.
+    for id in cluster.ids() {
+        let say = Call::post(messages("lobby"), &json!({ "text": "signed in" }));
+        let sent = cluster.expect(id, by(recorded.text("session"), say), 201).await;
+        assert_eq!(sent.unwrap().json().unwrap()["sender"], "ada", "node {id}");
+        if release == FORMAT_1 || recorded.0.get("keyed").is_some() {
+            recorded.check_key(&cluster, id).await;
+            cluster.expect(id, recorded.under_lock(), 201).await.unwrap();
+        }
+        if release != FORMAT_1 {
+            recorded.check_incoming(&cluster, id).await;
+        }
+    }
+    check_passwords(&cluster).await;
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.verify().await.unwrap();
+}
+
+async fn restores(release: Release, from: &Path) {
+    let unpacked = Unpacked::data(release, from);
+    let recorded = Recorded::read(&unpacked);
+    let folder = beginnings(unpacked.join("restored"), 2, 3);
+    let mut restore = cli::command(&built_binary().unwrap(), &["backup", "restore"]);
+    restore.arg(unpacked.join("data/backup"));
+    restore.arg("--key-file").arg(unpacked.join("data/backup-key"));
+    restore.arg("--data-dir").arg(folder.join("node-2"));
+    let restored = cli::run(restore, SOON).await.unwrap();
+    assert_eq!(restored.code, Some(0), "{restored:?}");
+
+    let cluster = start(&folder).await;
+    for id in cluster.ids() {
+        for question in recorded.questions() {
+            question.after_restore().check(&cluster, id).await;
+        }
+        recorded.check_files(&cluster, id).await;
+        // A restore ends all sessions, and begins a new journal.
+        let me = by(recorded.text("session"), Call::get("/v1/me"));
+        cluster.expect(id, me, 401).await.unwrap();
+        cluster.expect(id, sync(recorded.text("position")), 410).await.unwrap();
+    }
+    recorded.check_incoming(&cluster, 1).await;
+    check_passwords(&cluster).await;
+    cluster.verify().await.unwrap();
+}
+
+/// Without `--outgoing-allow`, so that the nodes call none of the recorded hooks and devices.
+async fn start(data: &Path) -> Cluster {
+    let options = Cluster::options().data(data).serve_args(&KEEP_JOURNAL);
+    options.start().await.unwrap()
+}
+
+async fn check_passwords(cluster: &Cluster) {
+    for (id, user) in cluster.ids().into_iter().zip(["ada", "bo", "cy"]) {
+        let sign_in = Call::post(
+            "/v1/sessions",
+            &json!({ "user": user, "password": format!("pw-{user}") }),
+        );
+        cluster.expect(id, sign_in, 201).await.unwrap();
+    }
+}
+
+fn sync(position: &str) -> Call {
+    Call::get(format!("/v1/sync?position={position}")).as_user("bo")
+}
+
+/// The content of `want.json`.
+struct Recorded(Value);
+
+impl Recorded {
+    fn read(unpacked: &Unpacked) -> Self {
+        Self(serde_json::from_slice(&std::fs::read(unpacked.join("data/want.json")).unwrap()).unwrap())
+    }
+
+    fn text(&self, name: &str) -> &str {
+        let text = self.0[name].as_str();
+        text.unwrap_or_else(|| panic!("want.json has no {name}"))
+    }
+
+    /// `want` is a list of `[user, path, answer]`, or root's answers by path.
+    fn questions(&self) -> Vec<Question> {
+        let listed: Vec<(Option<String>, String, Value)> = match &self.0["want"] {
+            Value::Object(answers) => {
+                let of_root = |(path, answer): (String, Value)| (None, path, answer);
+                answers.clone().into_iter().map(of_root).collect()
+            }
+            list => serde_json::from_value(list.clone()).unwrap(),
+        };
+        assert!(!listed.is_empty(), "want.json has no answers");
+        let question = |(user, path, answer): (_, _, Value)| Question {
+            user,
+            path,
+            status: answer["status"].as_u64().unwrap().try_into().unwrap(),
+            body: answer["body"].clone(),
+        };
+        listed.into_iter().map(question).collect()
+    }
+
+    async fn check_files(&self, cluster: &Cluster, id: u64) {
+        let files = self.0["files"].as_object().unwrap();
+        assert!(!files.is_empty(), "want.json has no files");
+        for (file, digest) in files {
+            let answer = cluster.expect(id, Call::get(format!("/v1/files/{file}")), 200).await;
+            let found = Sha256::digest(answer.unwrap().body);
+            let found: String = found.iter().map(|byte| format!("{byte:02x}")).collect();
+            assert_eq!(found, *digest, "file {file} on node {id}");
+        }
+    }
+
+    /// The feed goes on from the recorded position, with all messages since then in their order.
+    async fn check_feed(&self, cluster: &Cluster, id: u64) {
+        let (mut position, mut found) = (self.text("position").to_owned(), Vec::new());
+        loop {
+            let page = cluster.expect(id, sync(&position), 200).await.unwrap().json().unwrap();
+            let events = page["events"].as_array().unwrap().iter();
+            found.extend(events.map(|event| json!([event["event"], event["data"]["room"], event["data"]["seq"]])));
+            position = page["position"].as_str().unwrap().to_owned();
+            if page["more"] != true {
+                break;
+            }
+        }
+        let mut missed = self.0["missed"].as_array().unwrap().clone();
+        assert!(!missed.is_empty(), "want.json has no missed messages");
+        missed.retain(|event| event[0] == "message");
+        found.retain(|event| event[0] == "message");
+        assert_eq!(found, missed, "node {id}");
+    }
+
+    /// A send that is repeated under its idempotency key gets the recorded answer.
+    async fn check_key(&self, cluster: &Cluster, id: u64) {
+        // The same bytes as when it was recorded.
+        let body = br#"{"text": "with a key"}"#.to_vec();
+        let keyed = Call::new(Method::POST, messages("lobby")).raw("application/json", body);
+        let again = cluster.expect(id, keyed.as_user("ada").key("key-1"), 201).await;
+        let again = again.unwrap();
+        assert_eq!(again.header("Idempotency-Replayed"), Some("true"), "node {id}");
+        assert!(self.0["keyed"].is_object(), "want.json has no keyed send");
+        let difference = lost(&self.0["keyed"], &again.json().unwrap(), "keyed");
+        assert_eq!(difference, None, "node {id}");
+    }
+
+    fn under_lock(&self) -> Call {
+        let say = Call::post(messages("lobby"), &json!({ "text": "under the lock" })).as_user("ada");
+        say.header("If-Lock", format!("nightly;token={}", self.0["lock"]))
+    }
+
+    /// The recorded URL of the incoming hook still posts to its room.
+    async fn check_incoming(&self, cluster: &Cluster, id: u64) {
+        let text = format!("posted through node {id}");
+        let post = Call::post(self.text("incoming"), &json!({ "text": text }));
+        cluster.expect(id, post, 200).await.unwrap();
+        let newest = Call::get(format!("{}?limit=1", messages("lobby")));
+        let newest = cluster.expect(id, newest, 200).await.unwrap().json().unwrap();
+        assert_eq!(newest["messages"][0]["text"], text, "node {id}");
+    }
+}
+
+/// A `GET`, and what the released build answered.
+struct Question {
+    /// None: root.
+    user: Option<String>,
+    path: String,
+    status: u16,
+    body: Value,
+}
+
+impl Question {
+    async fn check(&self, cluster: &Cluster, id: u64) {
+        let call = match &self.user {
+            Some(user) => Call::get(&self.path).as_user(user),
+            None => Call::get(&self.path),
+        };
+        // A search says `"complete": false` while the node builds its index.
+        let answer = eventually("the answer is complete", SOON, async || {
+            let answer = cluster.expect(id, call.clone(), self.status).await.unwrap();
+            let answer = answer.json().unwrap();
+            match answer["complete"].as_bool() {
+                Some(false) => Err(format!("node {id}: {answer}")),
+                _ => Ok(answer),
+            }
+        });
+        let difference = lost(&self.body, &answer.await.unwrap(), &self.path);
+        assert_eq!(difference, None, "node {id}, asked by {:?}", self.user);
+    }
+
+    /// Allows for what a restore changes on purpose (docs/operations/backup.md).
+    fn after_restore(mut self) -> Self {
+        let forget = |value: &mut Value, names: &[&str]| {
+            let fields = value.as_object_mut().unwrap();
+            fields.retain(|name, _| !names.contains(&name.as_str()));
+        };
+        match self.path.strip_prefix("/v1/").unwrap() {
+            "overview" => forget(&mut self.body, &["position"]),
+            "me/devices" => self.body["devices"] = json!([]),
+            "locks/nightly" => (self.status, self.body) = (404, json!({ "code": "not_found" })),
+            list @ ("consumers" | "hooks") => {
+                for queue in self.body[list].as_array_mut().unwrap() {
+                    forget(queue, &["position", "behind"]);
+                }
+            }
+            _ => {}
+        }
+        self
+    }
+}

@@ -1,0 +1,117 @@
+//! Load that uses sessions, locks and edits, and remembers what was acknowledged.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use anyhow::{Context, Result, ensure};
+use quorate_torture::cluster::Cluster;
+use quorate_torture::http::Call;
+use quorate_torture::workload::messages;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::by;
+use crate::edits::until_done;
+
+/// A user who signs in, takes a lock, writes and edits under it, and gives it back, again and again.
+pub(super) struct Regular<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) number: u64,
+    /// Of all regulars.
+    pub(super) rounds: &'a AtomicU64,
+}
+
+/// What was acknowledged to a [`Regular`].
+pub(super) struct Acknowledged {
+    user: String,
+    sessions: Vec<String>,
+    /// Each message by its path, and its text.
+    texts: Vec<(String, String)>,
+    /// Each greater than the one before.
+    tokens: Vec<u64>,
+}
+
+impl Regular<'_> {
+    pub(super) async fn work(self, stop: &AtomicBool) -> Acknowledged {
+        let user = format!("regular-{}", self.number);
+        let lock = format!("/v1/locks/{user}");
+        let account = json!({ "user": user, "password": "pw" });
+        // All of them ask as root, whose keys are one set.
+        let key = format!("account-{}", self.number);
+        self.done(&Call::post("/v1/users", &account).key(&key), 201).await;
+        let mut acknowledged = Acknowledged {
+            user,
+            sessions: Vec::new(),
+            texts: Vec::new(),
+            tokens: Vec::new(),
+        };
+        for round in 0_u64.. {
+            if stop.load(Ordering::Relaxed) {
+                break;
+            }
+            let session = self.done(&Call::post("/v1/sessions", &account), 201).await["token"].clone();
+            let session = session.as_str().unwrap().to_owned();
+            let ask = async |what: &str, call: Call, status| {
+                self.done(&by(&session, call).key(&format!("{what}-{round}")), status)
+                    .await
+            };
+            let wanted = json!({ "owner": "regular", "ttl_ms": 60_000 });
+            let token = ask("lock", Call::put(&lock, &wanted), 200).await["token"]
+                .as_u64()
+                .unwrap();
+            let first = Call::post(messages("hall"), &json!({ "text": "first" }));
+            let held = format!("regular-{};token={token}", self.number);
+            let seq = ask("send", first.header("If-Lock", held), 201).await["seq"].clone();
+            let (path, text) = (
+                format!("{}/{seq}", messages("hall")),
+                format!("edited in round {round}"),
+            );
+            let edit = Call::new(Method::PATCH, &path).json(&json!({ "text": text }));
+            ask("edit", edit, 200).await;
+            ask(
+                "release",
+                Call::new(Method::DELETE, format!("{lock}?token={token}")),
+                204,
+            )
+            .await;
+            acknowledged.sessions.push(session);
+            acknowledged.texts.push((path, text));
+            acknowledged.tokens.push(token);
+            self.rounds.fetch_add(1, Ordering::Relaxed);
+        }
+        acknowledged
+    }
+
+    async fn done(&self, call: &Call, status: u16) -> Value {
+        until_done(self.cluster, call, status).await.json().unwrap_or_default()
+    }
+}
+
+impl Acknowledged {
+    /// All of it is there, on every node.
+    pub(super) async fn check(&self, cluster: &Cluster) -> Result<()> {
+        ensure!(
+            self.tokens.is_sorted_by(|a, b| a < b),
+            "tokens only grow: {:?}",
+            self.tokens
+        );
+        for id in cluster.ids() {
+            for (path, text) in &self.texts {
+                let message = cluster.expect(id, Call::get(path), 200).await?.json()?;
+                ensure!(message["text"] == **text, "node {id} has {message}, not {text:?}");
+            }
+            for session in &self.sessions {
+                cluster.expect(id, by(session, Call::get("/v1/rooms")), 200).await?;
+            }
+            let lock = cluster
+                .expect(id, Call::get(format!("/v1/locks/{}", self.user)), 200)
+                .await?
+                .json()?;
+            let last = self.tokens.last().context("it was held")?;
+            ensure!(
+                lock["last_token"] == *last && lock["holders"] == json!([]),
+                "node {id}: {lock}"
+            );
+        }
+        Ok(())
+    }
+}
