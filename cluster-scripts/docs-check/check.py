@@ -9,8 +9,6 @@ from urllib.parse import unquote
 
 SUMMARY = "docs/SUMMARY.md"
 WORDS_MAX = 2000
-# Chapters that may be longer. One that no longer needs it must leave this list.
-LONG_CHAPTERS: set[str] = {"docs/PERFORMANCE.md"}
 
 FENCE = re.compile(r"\s*(`{3,}(?=[^`]*$)|~{3,})")
 CODE_SPAN = re.compile(r"(?<!`)(`+)(?!`)(?:(?!\n\n).)+?(?<!`)\1(?!`)", re.DOTALL)
@@ -79,10 +77,8 @@ def faults_of_chapters(pages: dict[str, str]) -> Iterator[str]:
             yield f"{page}: {SUMMARY} lists it {listed.count(page)} times, not once"
         # Code counts. The bars of tables and the lines of drawings do not.
         words = sum(1 for word in markdown.split() if re.search(r"\w", word))
-        if words > WORDS_MAX and page not in LONG_CHAPTERS:
+        if words > WORDS_MAX:
             yield f"{page}: {words} words are more than {WORDS_MAX}: split the chapter"
-        if words <= WORDS_MAX and page in LONG_CHAPTERS:
-            yield f"{page}: it is short enough now: take it out of LONG_CHAPTERS"
 
 
 def main() -> None:
