@@ -4,13 +4,8 @@
 .DEFAULT_GOAL := help
 .PHONY: help install package demo stop-demo test test-long torture compare build fmt lint arrows docs audit schemathesis
 
-# The build lies outside the clone, because compiling RocksDB takes many minutes.
-export CARGO_TARGET_DIR ?= $(HOME)/.cache/quorate/target
-# These would replace the flags of .cargo/config.toml, and other flags compile RocksDB again.
+# These would replace the flags of .cargo/config.toml, and other flags compile every dependency again.
 unexport RUSTFLAGS CARGO_ENCODED_RUSTFLAGS CARGO_BUILD_RUSTFLAGS CARGO_BUILD_TARGET
-
-# The same packages and targets for every build, so that features unify in one way.
-SELECTION := --release --locked --workspace --all-targets
 
 help: ## show this
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 20
@@ -21,38 +16,39 @@ demo: ## three nodes, a killed leader, proof that nothing is lost, and a chat in
 stop-demo: ## stop what `make demo` left running and delete its data
 	@bash cluster-scripts/demo --stop
 
-test: ## every check: formatting, lints, arrows, tests, documentation
+test: ## the checks for every change: formatting, lints, arrows, tests, documentation
 	@bash cluster-scripts/test-all
 
-test-long: torture ## the same as torture
-
-torture: ## the long tests: every fault on real processes, simulation, planted bugs (about an hour, as root)
+test-long: ## the long tests, on the optimised build: every fault, simulation, planted bugs (over an hour, as root)
 	@bash cluster-scripts/torture
+
+torture: test-long ## the same as test-long
 
 compare: ## Quorate, etcd, JetStream, PostgreSQL and a bare handler under the same work (half an hour; FLAGS='--rounds 1')
 	@bash cluster-scripts/compare $(FLAGS)
 
-install: ## the program into ~/.cargo/bin, or $CARGO_HOME/bin
-	@bash -c 'source cluster-scripts/lib.sh && build_binary && cargo install --locked --path raft-node'
+install: ## the optimised program into ~/.cargo/bin, or $CARGO_HOME/bin
+	@bash cluster-scripts/install-deps
+	@bash -c 'source cluster-scripts/lib.sh && use_profile release && build_binary && cargo install --locked --path raft-node'
 
-package: ## a Debian package and a tarball, in dist/
+package: ## a Debian package and a tarball of the optimised program, in dist/
 	@bash cluster-scripts/package
 
-build: ## the binary and everything that is tested
-	cargo build $(SELECTION)
+build: ## the quick build of the program and the tests
+	cargo test --locked --tests --no-run
 
 fmt: ## format the code
 	cargo fmt --all
 
 lint: ## formatting and clippy, as `make test` has them
 	cargo fmt --all --check
-	cargo clippy $(SELECTION) -- -D warnings
+	cargo clippy --locked --workspace --all-targets -- -D warnings
 
 arrows: ## which crate may know which
 	@bash cluster-scripts/check-arrows
 
 docs: ## the documentation of the code
-	cargo doc --release --locked --workspace --no-deps
+	cargo doc --locked --workspace --no-deps
 
 audit: ## licences, advisories and sources of the dependencies (needs cargo-deny)
 	cargo deny --locked check

@@ -4,24 +4,18 @@
 
 repo=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")/.." && pwd -P)
 
-# Compiling RocksDB takes many minutes on a small machine. Its result lies outside the clone, so
-# that a second clone, or `git clean`, does not compile it again.
-CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-${HOME:-/tmp}/.cache/quorate/target}
+# Cargo's own default, so that the scripts and plain `cargo` share one build.
+CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$repo/target}
 [[ $CARGO_TARGET_DIR == /* ]] || CARGO_TARGET_DIR=$PWD/$CARGO_TARGET_DIR
 export CARGO_TARGET_DIR
 
-# These would replace the flags of .cargo/config.toml, and other flags compile RocksDB again.
+# These would replace the flags of .cargo/config.toml, and other flags compile every dependency again.
 unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS CARGO_BUILD_RUSTFLAGS CARGO_BUILD_TARGET
 
 # A Rust toolchain that rustup has installed but this shell has not yet heard of.
 if ! command -v cargo >/dev/null 2>&1 && [[ -x ${CARGO_HOME:-${HOME:-}/.cargo}/bin/cargo ]]; then
     PATH=${CARGO_HOME:-$HOME/.cargo}/bin:$PATH
 fi
-
-# Every build of the workspace selects the same packages and targets: another selection unifies
-# features differently and compiles dependencies a second time.
-# shellcheck disable=SC2034 # used by the scripts that source this file
-cargo_selection=(--release --locked --workspace --all-targets)
 
 die() {
     printf '%s: %s\n' "${0##*/}" "$*" >&2
@@ -62,47 +56,92 @@ step() {
 }
 step_report=
 
-# Everything that is tested.
-build_workspace() { build "${cargo_selection[@]}"; }
+# run_tests default|long ARGUMENT…: runs tests with that profile of nextest, and notes which of them could not run.
+run_tests() {
+    local report=$repo/target/nextest/$1/junit.xml status=0
+    rm -f -- "$report"
+    cargo nextest run --locked --profile "$@" || status=$?
+    skipped+=$(grep -soE 'SKIPPED [^ ]+: [^<]*' "$report" | sort -u)$'\n'
+    return "$status"
+}
+skipped=
 
-# Only the program. RocksDB is compiled with the same features either way, and so only once.
-build_binary() { build --release --locked --package quorate --bin quorate; }
-
-# build ARGUMENT…: `cargo build`, which also says how far RocksDB is, by far the longest part of a first build.
-build() {
-    command -v cargo >/dev/null 2>&1 || die "no Rust toolchain: install it from https://rustup.rs"
-    local watcher status=0
-    watch_rocksdb &
-    watcher=$!
-    (cd -- "$repo" && cargo build "$@") || status=$?
-    kill "$watcher" 2>/dev/null || true
-    wait "$watcher" 2>/dev/null || true
-    ((status == 0)) ||
-        die "the build failed; if a C++ compiler or libclang is missing, cluster-scripts/install-deps installs them"
+# The last lines of a run of tests: the time of each step, and what did not run.
+show_test_report() {
+    printf '\nseconds of each step:\n%s' "$step_report"
+    if [[ -z ${QUORATE_TEST_LOGS:-} ]]; then
+        printf '\nQUORATE_TEST_LOGS is not set: the import tests used an invented sample\n'
+    fi
+    if [[ $skipped == *SKIPPED* ]]; then printf '\nthese tests could not run here:\n%s\n' "$(grep . <<<"$skipped")"; fi
 }
 
-# RocksDB's sources, as librocksdb-sys 0.19 has them.
-ROCKSDB_FILES=343
-ROCKSDB_REPORT_SECONDS=30
+# use_profile dev|release: chooses the quick or the optimised build, also for the scripts that this one runs.
+use_profile() {
+    case $1 in
+    dev) build_dir=$CARGO_TARGET_DIR/debug ;;
+    release) build_dir=$CARGO_TARGET_DIR/release ;;
+    *) die "QUORATE_PROFILE is '$1': it takes dev (the quick build) or release (the optimised one)" ;;
+    esac
+    export QUORATE_PROFILE=$1
+}
+use_profile "${QUORATE_PROFILE:-dev}"
 
-# Counts the compiled files of a RocksDB that is being compiled, until it is killed.
-watch_rocksdb() {
-    local began=$SECONDS first=-1 files elapsed left
+# CPU seconds of a first build, and the milliseconds of speed_probe_ms on the machine that measured them.
+ROCKSDB_CPU_SECONDS=420
+declare -A PROGRAM_CPU_SECONDS=([dev]=600 [release]=1800)
+SPEED_PROBE_MS=530
+# The part of a build that only one core can work on.
+SERIAL_PERCENT=10
+PROGRESS_SECONDS=60
+
+# How long this machine takes for a fixed piece of work.
+speed_probe_ms() {
+    local started i
+    started=$(now_ms)
+    for ((i = 0; i < 150000; i++)); do :; done
+    printf '%s' $(($(now_ms) - started))
+}
+
+# The minutes that the first build of the program will take on this machine.
+first_build_minutes() {
+    local seconds=${PROGRAM_CPU_SECONDS[$QUORATE_PROFILE]} cores
+    compgen -G "${XDG_CACHE_HOME:-${HOME:-}/.cache}/quorate/rocksdb/*.o" >/dev/null || seconds=$((seconds + ROCKSDB_CPU_SECONDS))
+    cores=$(nproc)
+    [[ ${CARGO_BUILD_JOBS:-} =~ ^[1-9][0-9]*$ ]] && ((CARGO_BUILD_JOBS < cores)) && cores=$CARGO_BUILD_JOBS
+    seconds=$((seconds * $(speed_probe_ms) / SPEED_PROBE_MS))
+    seconds=$((seconds * (SERIAL_PERCENT + (100 - SERIAL_PERCENT) / cores) / 100))
+    printf '%s' $((seconds < 60 ? 1 : (seconds + 30) / 60))
+}
+
+# show_progress MINUTES: prints a line every minute until it is killed. Cargo is silent while it compiles a large crate.
+show_progress() {
+    local began=$SECONDS
     # Its sleep may outlast it, and must not hold the pipe that somebody reads the build from.
-    while sleep "$ROCKSDB_REPORT_SECONDS" >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
-        # Folders come and go while Cargo works.
-        files=$({ find "$CARGO_TARGET_DIR/release/build" -path '*/librocksdb-sys-*/out/*.o' \
-            -newermt "-$((SECONDS - began)) seconds" 2>/dev/null || true; } | wc -l)
-        if ((files == 0 || files >= ROCKSDB_FILES)); then continue; fi
-        if ((first < 0)); then first=$((SECONDS - ROCKSDB_REPORT_SECONDS)); fi
-        elapsed=$((SECONDS - first))
-        left=$((elapsed * (ROCKSDB_FILES - files) / files / 60 + 1))
-        printf 'RocksDB: %d of %d files are compiled, about %d min left\n' "$files" "$ROCKSDB_FILES" "$left" >&2
+    while sleep "$PROGRESS_SECONDS" >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
+        printf 'still building: %d of about %d min\n' $(((SECONDS - began) / 60)) "$1" >&2
     done
 }
 
-# Another set of features, so it is built apart; see docs/TESTING.md, "Planted bugs".
-find_planted_bugs() {
-    cargo nextest run --cargo-profile release --locked --workspace --features quorate-simulate/testing --test planted \
-        --success-output final
+# build ARGUMENT…: `cargo build` in the chosen profile.
+build() {
+    command -v cargo >/dev/null 2>&1 || die "no Rust toolchain: install it from https://rustup.rs"
+    (cd -- "$repo" && cargo build --locked --profile "$QUORATE_PROFILE" "$@") ||
+        die "the build failed; if a C++ compiler or libclang is missing, cluster-scripts/install-deps installs them"
+}
+
+# Builds $build_dir/quorate. A first build says how long it will take.
+build_binary() {
+    local minutes progress='' status=0
+    if ! compgen -G "$build_dir/deps/librocksdb-*.rlib" >/dev/null; then
+        minutes=$(first_build_minutes)
+        echo "The first build takes about $minutes min on this machine. Its result stays in $CARGO_TARGET_DIR." >&2
+        show_progress "$minutes" &
+        progress=$!
+    fi
+    (build --package quorate --bin quorate) || status=$?
+    if [[ -n $progress ]]; then
+        kill "$progress" 2>/dev/null || true
+        wait "$progress" 2>/dev/null || true
+    fi
+    ((status == 0)) || exit "$status"
 }

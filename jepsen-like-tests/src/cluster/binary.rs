@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use anyhow::{Result, bail};
 
 /// `$QUORATE_BIN`, else the `quorate` of the build that made this executable, else the one in
-/// `$CARGO_TARGET_DIR/release`. Cargo does not build another crate's binary for a test, so it must
-/// have been built before.
+/// `$CARGO_TARGET_DIR/release`. Cargo does not build another crate's binary for a test or an example,
+/// so it must have been built before.
 pub fn find() -> Result<PathBuf> {
     if let Some(named) = std::env::var_os("QUORATE_BIN") {
         let named = PathBuf::from(named);
@@ -28,8 +28,8 @@ pub fn find() -> Result<PathBuf> {
         None => {
             let looked: Vec<String> = candidates.iter().map(|path| path.display().to_string()).collect();
             bail!(
-                "the binary `quorate` is missing: run `cargo build --release` for the whole workspace first, \
-                 or name it in QUORATE_BIN (looked for {})",
+                "the binary `quorate` is missing: run `cargo build -p quorate` first, with `--release` if this program \
+                 has it, or name the binary in QUORATE_BIN (looked for {})",
                 looked.join(", ")
             )
         }

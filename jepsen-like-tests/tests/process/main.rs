@@ -1,7 +1,7 @@
 //! Real processes, real sockets, real disks: what a cluster promises while its nodes are killed,
 //! paused, cut off, wiped and fed nonsense. One concept a file.
 //!
-//! The binary must have been built (`cargo build --release`, or QUORATE_BIN); `make test` sees to it.
+//! The binary must have been built (`cargo build -p quorate`, or QUORATE_BIN); `make test` sees to it.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

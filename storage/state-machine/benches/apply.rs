@@ -2,7 +2,7 @@
 //! that for every message, so it is much of what a cluster costs.
 //!
 //! ```text
-//! cargo bench --locked --profile release --workspace --bench apply
+//! cargo bench --locked -p quorate-apply-bench
 //! ```
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
