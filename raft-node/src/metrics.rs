@@ -298,7 +298,7 @@ impl Metrics {
             elections,
             ..
         } = &metrics;
-        let collectors: [Box<dyn prometheus::core::Collector>; 39] = [
+        let collectors: [Box<dyn prometheus::core::Collector>; _] = [
             Box::new(metrics.has_leader.clone()),
             Box::new(metrics.is_leader.clone()),
             Box::new(metrics.leader_changes.clone()),
@@ -337,6 +337,7 @@ impl Metrics {
             Box::new(elections.won.clone()),
             Box::new(elections.lost.clone()),
             Box::new(build_info()?),
+            Box::new(quick_build()?),
             Box::new(start_time()?),
         ];
         for collector in collectors {
@@ -353,6 +354,12 @@ fn build_info() -> prometheus::Result<IntGaugeVec> {
     )?;
     info.with_label_values(&[env!("CARGO_PKG_VERSION")]).set(1);
     Ok(info)
+}
+
+fn quick_build() -> prometheus::Result<IntGauge> {
+    let quick = IntGauge::new("quorate_quick_build", "1 if this build is not optimised, otherwise 0.")?;
+    quick.set(cfg!(quick_build).into());
+    Ok(quick)
 }
 
 fn start_time() -> prometheus::Result<Gauge> {

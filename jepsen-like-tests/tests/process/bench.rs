@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use quorate_torture::cli::{Output, run};
-use quorate_torture::cluster::Cluster;
+use quorate_torture::cluster::{Cluster, built_binary};
 use quorate_torture::http::Call;
 use serde_json::Value;
 
@@ -48,6 +48,21 @@ async fn count(cluster: &Cluster, list: &str) -> usize {
     let answer = cluster.expect(1, Call::get(format!("/v1/{list}?limit=500")), 200).await;
     let page: Value = serde_json::from_slice(&answer.unwrap().body).unwrap();
     page[list].as_array().unwrap().len()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_quick_build_is_warned_of() {
+    // Cargo keeps the quick build in a folder of this name.
+    let is_quick = built_binary().unwrap().parent().unwrap().ends_with("debug");
+    let cluster = Cluster::options().start().await.unwrap();
+    let output = bench(&cluster, "send --clients 1 --rooms 1 --duration 300ms --warm-up 100ms").await;
+    assert_eq!(output.code, Some(0), "{output:?}");
+    let warning = output.stderr.lines().find(|line| line.starts_with("warning: a quick"));
+    assert_eq!(warning.is_some(), is_quick, "{output:?}");
+    if let Some(warning) = warning {
+        assert!(warning.contains("this command"), "{warning}");
+        assert!(warning.contains(&cluster.node(2).address().to_string()), "{warning}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -140,6 +140,18 @@ impl Http {
         })
     }
 
+    /// The nodes whose metrics say that they run an unoptimised build. A node that does not answer is left out.
+    pub async fn nodes_with_quick_build(&self) -> Vec<&Url> {
+        let answers = self.nodes.iter().enumerate().map(async |(client, node)| {
+            let url = self.url(client, "/metrics");
+            let asked = self.ask(client, Method::GET, url, &self.headers, Bytes::new());
+            let metrics = tokio::time::timeout(CONNECT_WITHIN, asked).await.ok()?.ok()?;
+            let mut lines = metrics.split(|byte| *byte == b'\n');
+            lines.any(|line| line == b"quorate_quick_build 1").then_some(node)
+        });
+        futures::future::join_all(answers).await.into_iter().flatten().collect()
+    }
+
     pub(crate) fn trust(&self) -> Option<&Trust> {
         self.trust.as_ref()
     }

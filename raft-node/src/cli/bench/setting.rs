@@ -66,8 +66,10 @@ impl Setting {
                 Protocol::Http2 => 1,
             }),
         };
+        let http = Http::trusting(&wiring, global.trust()?.as_ref()).map_err(Failure::Local)?;
+        warn_of_quick_builds(&http).await;
         Ok(Self {
-            http: Arc::new(Http::trusting(&wiring, global.trust()?.as_ref()).map_err(Failure::Local)?),
+            http: Arc::new(http),
             client,
             prefix: aim.prefix.clone(),
             one_user: global.acts_as_one(),
@@ -113,6 +115,19 @@ impl Setting {
         settings["asked"] = json!(self.nodes);
         settings["quorate"] = json!(env!("CARGO_PKG_VERSION"));
         settings
+    }
+}
+
+async fn warn_of_quick_builds(http: &Http) {
+    let this = cfg!(quick_build).then(|| "this command".to_owned());
+    let nodes = http.nodes_with_quick_build().await;
+    let nodes = nodes.iter().map(|node| node.origin().ascii_serialization());
+    let quick: Vec<String> = this.into_iter().chain(nodes).collect();
+    if !quick.is_empty() {
+        progress::say(&format!(
+            "warning: a quick build is several times slower than the optimised one of `make install`; quick builds here: {}",
+            quick.join(", ")
+        ));
     }
 }
 
