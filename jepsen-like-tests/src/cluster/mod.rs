@@ -77,6 +77,7 @@ pub struct Options {
     nodes: u64,
     links: bool,
     serve_args: Vec<String>,
+    environment: Vec<String>,
     disks: Option<SmallDisks>,
     clocks: BTreeMap<u64, WrongClock>,
     isolation: Option<Isolation>,
@@ -103,6 +104,12 @@ impl Options {
     /// Further arguments for every `quorate serve`. `{id}` stands for its id.
     pub fn serve_args(mut self, args: &[&str]) -> Self {
         self.serve_args.extend(args.iter().map(|arg| (*arg).to_owned()));
+        self
+    }
+
+    /// Sets a variable in the environment of every node.
+    pub fn env(mut self, name: &str, value: &str) -> Self {
+        self.environment.push(format!("{name}={value}"));
         self
     }
 
@@ -221,6 +228,7 @@ impl Options {
             diallers,
             block,
             serve_args,
+            environment: self.environment,
             http: Http::trusting(authority.as_deref())?,
             binary,
             folder,
@@ -313,6 +321,7 @@ pub struct Cluster {
     diallers: Diallers,
     block: addresses::Block,
     serve_args: Vec<String>,
+    environment: Vec<String>,
     http: Http,
     binary: PathBuf,
     /// None: nothing is encrypted.
@@ -335,6 +344,7 @@ impl Cluster {
             nodes: 3,
             links: false,
             serve_args: Vec::new(),
+            environment: Vec::new(),
             disks: None,
             clocks: BTreeMap::new(),
             isolation: None,
@@ -399,6 +409,9 @@ impl Cluster {
         }
         if let Some(clock) = self.clocks.get(&id) {
             process = process.inside(clock.wrapper());
+        }
+        if !self.environment.is_empty() {
+            process = process.inside([vec!["env".to_owned()], self.environment.clone()].concat());
         }
         let node = Node {
             slot,

@@ -1,7 +1,9 @@
 //! Crowds that open connections and waste them. Those who mean well are served all the while, the
 //! crowds are cut, and the node's memory is what it was.
 
-use quorate_torture::cluster::Cluster;
+use std::time::Duration;
+
+use quorate_torture::cluster::{Cluster, Options};
 use quorate_torture::hostile::{self, Crowd};
 use quorate_torture::http::Call;
 use quorate_torture::wait::eventually;
@@ -16,23 +18,49 @@ const CROWD: Crowd = Crowd {
     bodies: 200,
     floods: 4,
 };
-/// What the node may have more than before the crowd: RocksDB's buffers take what the normal client writes, and
-/// a page that is only partly free stays. That was 7 to 8 MB on an idle machine and 10.6 MB on a busy one. The
-/// crowd takes some 30 MB while it is there, and 26 stay where freed memory is not given back; it must be a first
-/// crowd that is measured, because a second one would fit into what the first has left behind.
-const KEPT_BYTES_MAX: f64 = 12e6;
+/// The node cuts each connection after 10 s. How long it takes to open them all depends on the machine.
+const CUT_WITHIN: Duration = Duration::from_secs(60);
+/// The normal client pauses, so that what the node stores for it does not grow with the machine's speed.
+const PAUSE: Duration = Duration::from_millis(50);
+/// What the node itself may hold more than before the crowd: the normal client's messages, and pages that are only
+/// partly free. The crowd takes over 40 MB while it is there.
+const HELD_BYTES_MAX: u64 = 6_000_000;
 
+/// jemalloc is told to keep nothing that was freed, so all memory that stays is the node's own.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn crowds_are_cut_while_a_normal_client_is_served() {
-    let cluster = Cluster::options().start().await.unwrap();
+    let options = Cluster::options().env("_RJEM_MALLOC_CONF", "tcache:false,dirty_decay_ms:0");
+    serve_beside_a_crowd(options, |_| HELD_BYTES_MAX).await;
+}
+
+/// jemalloc as it is shipped. It keeps a cache for each thread, so the verdict is a share and not a number of bytes.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_allocator_gives_most_of_a_crowds_memory_back() {
+    serve_beside_a_crowd(Cluster::options(), |taken| taken / 3).await;
+}
+
+/// The resident memory of a node without the pages of its program file. Those come in as code runs for the first time.
+fn anonymous_bytes(cluster: &Cluster, node: u64) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", cluster.node(node).process().id().unwrap()));
+    let status = status.unwrap();
+    let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap();
+    line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() * 1024
+}
+
+/// `kept_bytes_max` says how much may stay of the bytes that the crowd took. It must be a first crowd that is measured,
+/// because a second one would fit into what the first has left behind.
+async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) {
+    let cluster = options.start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let node = cluster.leader().await.unwrap();
-    let memory = async || cluster.metric(node, "process_resident_memory_bytes").await;
-    let before = memory().await.unwrap();
+    let before = anonymous_bytes(&cluster, node);
+    let growth = || anonymous_bytes(&cluster, node).saturating_sub(before);
 
-    let mut served = 0;
+    let (mut served, mut taken) = (0, 0);
     let normal = async {
+        let mut turns = tokio::time::interval(PAUSE);
         loop {
+            turns.tick().await;
             let text = json!({ "text": format!("message {served}") });
             cluster
                 .expect(node, Call::post(messages("hall"), &text), 201)
@@ -41,11 +69,12 @@ async fn crowds_are_cut_while_a_normal_client_is_served() {
             let page = Call::get(format!("{}?limit=10", messages("hall")));
             cluster.expect(node, page, 200).await.unwrap();
             served += 1;
+            taken = growth().max(taken);
         }
     };
     let address = cluster.node(node).address();
     let cut = tokio::select! {
-        cut = hostile::attack(address, CROWD, SOON) => cut.unwrap(),
+        cut = hostile::attack(address, CROWD, CUT_WITHIN) => cut.unwrap(),
         () = normal => unreachable!("it asks for ever"),
     };
     println!("{served} messages sent and read; {cut:?}");
@@ -55,14 +84,14 @@ async fn crowds_are_cut_while_a_normal_client_is_served() {
     eventually("the connections are gone and their memory is back", SOON, async || {
         let connections = cluster.metric(node, "quorate_http_connections").await;
         let connections = connections.map_err(|error| error.to_string())?;
-        let kept = memory().await.map_err(|error| error.to_string())? - before;
-        if connections < 10.0 && kept < KEPT_BYTES_MAX {
+        let kept = growth();
+        if connections < 10.0 && kept < kept_bytes_max(taken) {
             return Ok(kept);
         }
-        Err(format!("{connections} connections, {kept} bytes more than before"))
+        Err(format!("{connections} connections, {kept} of {taken} bytes stay"))
     })
     .await
-    .map(|kept| println!("{kept} bytes more than before"))
+    .map(|kept| println!("{kept} of {taken} bytes stay"))
     .unwrap();
     // Up to nine connections were still there a moment ago.
     eventually("each that never asked was told so", SOON, async || {

@@ -20,6 +20,9 @@ fn quick() -> Options {
     }
 }
 
+/// Longer than any test takes, however busy the machine is.
+const LONG: Duration = Duration::from_secs(60);
+
 fn hello() -> NewMessage {
     NewMessage {
         text: "hello".into(),
@@ -158,11 +161,12 @@ async fn a_429_waits_as_long_as_it_was_told() {
 }
 
 #[tokio::test]
-async fn a_node_without_a_leader_is_asked_again_long_before_its_second_is_over() {
+async fn a_node_without_a_leader_is_asked_again_without_waiting_for_its_retry_after() {
     let node = FakeNode::start(|_, n| match n {
         0 => match refused(503, "no_leader", "not_applied") {
             Reply::Whole(status, mut headers, body) => {
-                headers.push(("Retry-After", "1".into()));
+                // Later than the client's deadline.
+                headers.push(("Retry-After", LONG.as_secs().to_string()));
                 Reply::Whole(status, headers, body)
             }
             other => other,
@@ -170,9 +174,8 @@ async fn a_node_without_a_leader_is_asked_again_long_before_its_second_is_over()
         _ => sent(),
     })
     .await;
-    let began = Instant::now();
     client(&[&node.url]).send("r", &hello()).await.unwrap();
-    assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
+    assert_eq!(node.received().len(), 2);
 }
 
 #[tokio::test]
@@ -249,6 +252,7 @@ async fn the_deadline_cuts_off_a_silent_node_and_the_outcome_is_unknown() {
     let node = FakeNode::start(|_, _| Reply::Silence).await;
     let options = Options {
         deadline: Duration::from_millis(300),
+        attempt: LONG,
         ..quick()
     };
     let client = Client::new(&[&node.url], options).unwrap();
@@ -259,7 +263,7 @@ async fn the_deadline_cuts_off_a_silent_node_and_the_outcome_is_unknown() {
         .send("r", &hello())
         .await
         .unwrap_err();
-    assert!(began.elapsed() < Duration::from_millis(1200), "{:?}", began.elapsed());
+    assert!(began.elapsed() < LONG / 2, "{:?}", began.elapsed());
     assert!(
         matches!(&error, Error::OutcomeUnknown { key: Some(key), .. } if key == "chosen"),
         "{error:?}"
