@@ -83,9 +83,9 @@ def before_call(context, case, kwargs):
         if "replaces" in case.body and case.body["replaces"] == case.body.get("id"):
             del case.body["replaces"]
     # A node that was removed answers nothing any more.
-    if case.operation.definition.raw.get("operationId") == "removeNode":
-        if str(case.path_parameters.get("id")) in ("1", "2", "3"):
-            case.path_parameters["id"] = 1000
+    removes = case.operation.definition.raw.get("operationId") == "removeNode"
+    if removes and str(case.path_parameters.get("id")) in ("1", "2", "3"):
+        case.path_parameters["id"] = 1000
 
 
 def fix_query(query):

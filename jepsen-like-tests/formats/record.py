@@ -9,7 +9,6 @@ What is done with them stands in storage/state-machine/tests/format-1/README.md.
 
 import http.client
 import json
-import os
 import pathlib
 import re
 import shutil
@@ -119,8 +118,8 @@ class Cluster:
         args = [self.binary, "serve", "--id", str(node), "--data-dir", str(self.folder / f"node-{node}"),
                 "--client-addr", f"{host}:{client}", "--peer-addr", f"{host}:{LISTEN}",
                 "--advertise-peer-addr", f"{host}:{PEER}", *how, *more]
-        log = open(self.folder / f"node-{node}.log", "ab")
-        self.processes[node] = subprocess.Popen(args, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        with open(self.folder / f"node-{node}.log", "ab") as log:
+            self.processes[node] = subprocess.Popen(args, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def stop(self, node, by=signal.SIGKILL):
         self.processes[node].send_signal(by)

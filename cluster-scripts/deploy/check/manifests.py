@@ -21,7 +21,7 @@ def run(command, port, folder):
     assert any("127.0.0.1/7101" in word for word in command), command
     command = [word.replace("127.0.0.1/7101", f"127.0.0.1/{port}").replace("sleep 5", "") for word in command]
     environment = os.environ | {"PATH": f"{folder}:{os.environ['PATH']}", "QUORATE_ENDPOINTS": f"http://127.0.0.1:{port}"}
-    return subprocess.run(command, env=environment, stderr=subprocess.DEVNULL).returncode
+    return subprocess.run(command, env=environment, stderr=subprocess.DEVNULL, check=False).returncode
 
 
 def leader(ports):

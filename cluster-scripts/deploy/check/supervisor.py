@@ -26,7 +26,7 @@ class Node:
         self.command = [binary, "serve", "--id", str(number), "--data-dir", folder / str(number)]
         self.command += ["--client-addr", f"127.0.0.1:{self.client_port}", "--peer-addr", f"127.0.0.1:{ports[number][1]}"]
         self.command += ["--initial-cluster", ",".join(cluster)]
-        self.log = open(folder / f"{number}.log", "ab")
+        self.log = folder / f"{number}.log"
         self.address = str(folder / f"{number}.notify")
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind(self.address)
@@ -34,7 +34,8 @@ class Node:
 
     def start(self):
         environment = os.environ | {"NOTIFY_SOCKET": self.address, "WATCHDOG_USEC": str(WATCHDOG_US)}
-        self.process = subprocess.Popen(self.command, env=environment, stdout=self.log, stderr=self.log)
+        with self.log.open("ab") as log:
+            self.process = subprocess.Popen(self.command, env=environment, stdout=log, stderr=log)
 
     def hears(self, *words):
         """Waits for a message that has all of the words."""
@@ -43,7 +44,7 @@ class Node:
             try:
                 heard.append(self.socket.recv(4096).decode())
             except TimeoutError:
-                log = pathlib.Path(self.log.name).read_text()
+                log = self.log.read_text()
                 raise AssertionError(f"never {words}, only {set(heard)}; the node's log:\n{log}") from None
 
     def is_ready(self):
