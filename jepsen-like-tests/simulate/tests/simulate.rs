@@ -5,80 +5,57 @@ use std::process::Command;
 
 use quorate_simulate::{Counts, Outcome, Settings, run};
 
-const SETTINGS: Settings = Settings {
-    seconds: 10,
-    nodes: None,
-};
+/// `make test-long` sets this variable. Its optimised build simulates many times faster than the quick one.
+fn is_long_run() -> bool {
+    std::env::var_os("QUORATE_TEST_LONG").is_some()
+}
 
-/// Ten seeds a test, so that several run side by side.
-fn find_nothing(first_seed: u64) {
+#[test]
+fn the_first_seeds_find_nothing() {
+    let seeds = if is_long_run() { 50 } else { 3 };
+    let settings = Settings {
+        seconds: 10,
+        nodes: None,
+    };
     let mut sum = Counts::default();
-    for seed in first_seed..first_seed + 10 {
-        let Outcome { counts, violation, .. } = run(seed, SETTINGS);
+    for seed in 1..=seeds {
+        let Outcome { counts, violation, .. } = run(seed, settings);
         if let Some((checker, what)) = violation {
             panic!(
                 "seed {seed}: {checker}: {what}\nrepeat it: simulate --replay {seed} --seconds {}",
-                SETTINGS.seconds
+                settings.seconds
             );
         }
         sum.add(&counts);
     }
     println!("{sum}");
     assert!(
-        sum.operations > 2000 && sum.elections > 20 && sum.failovers > 0,
+        sum.operations > 200 * seeds && sum.elections > 2 * seeds && sum.failovers > 0,
         "too little happened to mean anything"
     );
 }
 
 #[test]
-fn seeds_1_to_10_find_nothing() {
-    find_nothing(1);
-}
-
-#[test]
-fn seeds_11_to_20_find_nothing() {
-    find_nothing(11);
-}
-
-#[test]
-fn seeds_21_to_30_find_nothing() {
-    find_nothing(21);
-}
-
-#[test]
-fn seeds_31_to_40_find_nothing() {
-    find_nothing(31);
-}
-
-#[test]
-fn seeds_41_to_50_find_nothing() {
-    find_nothing(41);
-}
-
-#[test]
 fn the_same_seed_is_the_same_run_byte_for_byte() {
-    let first = run(7, SETTINGS).trace;
+    let (seconds, last_seed) = if is_long_run() { (10, 10) } else { (3, 8) };
+    let trace = |seed| run(seed, Settings { seconds, nodes: None }).trace;
+    let traces: Vec<String> = (7..=last_seed).map(trace).collect();
     assert!(
-        first.len() > 100_000,
+        traces[0].len() as u64 > 10_000 * seconds,
         "a trace of {} bytes shows too little",
-        first.len()
+        traces[0].len()
     );
-    let others = [8, 9, 10].map(|seed| run(seed, SETTINGS).trace);
-    assert!(first == run(7, SETTINGS).trace, "a later run of the process differs");
-    for (seed, other) in [8, 9, 10].into_iter().zip(&others) {
-        assert!(
-            *other == run(seed, SETTINGS).trace,
-            "the second run of seed {seed} differs"
-        );
+    assert!(traces[0] != traces[1], "another seed is another run");
+    for (seed, first) in (7..).zip(&traces) {
+        assert!(*first == trace(seed), "the second run of seed {seed} differs");
     }
     let replay = Command::new(env!("CARGO_BIN_EXE_simulate"))
-        .args(["--replay", "7", "--seconds", "10"])
+        .args(["--replay", "7", "--seconds", &seconds.to_string()])
         .output();
     let replay = replay.expect("the binary was built with this test");
     assert!(replay.status.success());
     let printed = String::from_utf8(replay.stdout).expect("a trace is text");
-    assert!(printed.starts_with(&first), "another process's run differs");
-    assert!(others[0] != first, "another seed is another run");
+    assert!(printed.starts_with(&traces[0]), "another process's run differs");
 }
 
 /// A simulation of something that was written for the simulation proves nothing about the product.

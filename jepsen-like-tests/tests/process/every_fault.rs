@@ -77,8 +77,11 @@ fn permitted(cluster: &Cluster) -> Vec<Box<dyn Fault>> {
     let mut all = nemesis::all();
     all.retain(|fault| {
         let permitted = fault.permitted(cluster);
-        if let Err(why) = &permitted {
-            println!("SKIPPED fault {}: {why}", fault.kind());
+        match &permitted {
+            // The clusters of five have machines of their own, and are meant to get every fault.
+            Err(why) if cluster.ids().len() == 5 => println!("SKIPPED every_fault::{}: {why}", fault.kind()),
+            Err(why) => println!("left out on loopback: {}: {why}", fault.kind()),
+            Ok(()) => {}
         }
         permitted.is_ok()
     });

@@ -39,7 +39,7 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
     match &clock {
         Some(clock) => options = options.wrong_clock(2, clock.clone()),
         None => {
-            println!("SKIPPED: no node has a wrong clock here, because libfaketime is not installed (Debian: faketime)")
+            println!("SKIPPED locks::wrong_clock: libfaketime is not installed (Debian: faketime)")
         }
     }
     let cluster = Arc::new(options.start().await.unwrap());
