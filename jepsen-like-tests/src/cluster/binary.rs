@@ -4,9 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail};
 
-/// `$QUORATE_BIN`, else the `quorate` of the build that made this executable, else the one in
-/// `$CARGO_TARGET_DIR/release`. Cargo does not build another crate's binary for a test or an example,
-/// so it must have been built before.
+/// `$QUORATE_BIN`, else the `quorate` of the build that made this executable. Cargo does not build
+/// another crate's binary for a test or an example, so it must have been built before.
 pub fn find() -> Result<PathBuf> {
     if let Some(named) = std::env::var_os("QUORATE_BIN") {
         let named = PathBuf::from(named);
@@ -19,9 +18,6 @@ pub fn find() -> Result<PathBuf> {
     if let Ok(own) = std::env::current_exe() {
         // A test lies in <profile>/deps, a binary in <profile>.
         candidates.extend(own.ancestors().skip(1).take(2).map(|folder| folder.join("quorate")));
-    }
-    if let Some(target) = std::env::var_os("CARGO_TARGET_DIR") {
-        candidates.push(PathBuf::from(target).join("release/quorate"));
     }
     match candidates.iter().find(|path| path.is_file()) {
         Some(found) => Ok(found.clone()),
