@@ -62,9 +62,7 @@ impl Subject {
             Subject::Quorate => "synced (fdatasync) by 2 of 3 nodes; ordered in its room; reads are linearizable",
             Subject::Bare => "synced (fdatasync) to one file of one process: no copy, no order, no rules",
             Subject::Etcd => "synced (fdatasync) by 2 of 3 nodes; reads are linearizable",
-            Subject::Nats => {
-                "in the page cache of 2 of 3 nodes: synced every 2 minutes (sync_interval), not before the answer"
-            }
+            Subject::Nats => "in the page cache of 2 of 3 nodes: synced every minute or two, not before the answer",
             Subject::NatsSync => "synced (fsync) by 2 of 3 nodes",
             Subject::Postgres => {
                 "synced (fdatasync) by the primary and one of two standbys; reads trust that the primary still is it; nobody \

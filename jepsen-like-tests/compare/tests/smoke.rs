@@ -135,7 +135,7 @@ fn postgresql_is_driven_where_it_is_installed() {
     let output = run(dir.path(), &line);
     let stderr = String::from_utf8_lossy(&output.stderr);
     if stderr.contains(NO_POSTGRES) {
-        return;
+        return println!("SKIPPED smoke::postgresql: PostgreSQL is not installed");
     }
     assert_eq!(output.status.code(), Some(0), "{stderr}");
     let json = std::fs::read(out.path().join("compare.json")).expect("it was written");
@@ -167,7 +167,7 @@ fn postgresql_leaves_nothing_behind_whenever_it_is_interrupted() {
             if child.try_wait().expect("it can be asked").is_some() {
                 let said = std::io::read_to_string(child.stderr.take().expect("it is piped")).expect("it is text");
                 assert!(said.contains(NO_POSTGRES), "{said}");
-                return;
+                return println!("SKIPPED smoke::postgresql: PostgreSQL is not installed");
             }
             assert!(begun.elapsed() < Duration::from_secs(60), "{file} is made");
             std::thread::sleep(Duration::from_millis(5));

@@ -4,11 +4,7 @@ use std::path::Path;
 use std::process::Command;
 
 use quorate_simulate::{Counts, Outcome, Settings, run};
-
-/// `make test-long` sets this variable. Its optimised build simulates many times faster than the quick one.
-fn is_long_run() -> bool {
-    std::env::var_os("QUORATE_TEST_LONG").is_some()
-}
+use quorate_torture::is_long_run;
 
 #[test]
 fn the_first_seeds_find_nothing() {

@@ -175,7 +175,8 @@ async fn a_node_without_a_leader_is_asked_again_without_waiting_for_its_retry_af
     })
     .await;
     client(&[&node.url]).send("r", &hello()).await.unwrap();
-    assert_eq!(node.received().len(), 2);
+    let sends = node.received().iter().filter(|asked| asked.path != "/livez").count();
+    assert_eq!(sends, 2);
 }
 
 #[tokio::test]
@@ -230,15 +231,15 @@ async fn a_full_disk_is_told_long_before_the_deadline() {
 async fn the_deadline_holds_and_says_that_nothing_was_applied() {
     let node = FakeNode::start(|_, _| refused(503, "no_leader", "not_applied")).await;
     let options = Options {
-        deadline: Duration::from_micros(399_999),
+        deadline: Duration::from_micros(1_399_999),
         ..quick()
     };
     let client = Client::new(&[&node.url, &dead_url().await], options).unwrap();
     let began = Instant::now();
     let error = client.send("r", &hello()).await.unwrap_err();
-    assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
+    assert!(began.elapsed() < LONG / 2, "{:?}", began.elapsed());
     assert!(
-        matches!(&error, Error::Unavailable { detail, .. } if detail.starts_with("not within 0.4 s: ")),
+        matches!(&error, Error::Unavailable { detail, .. } if detail.starts_with("not within 1.4 s: ")),
         "{error:?}"
     );
     let received = node.received();

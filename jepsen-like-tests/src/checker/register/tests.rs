@@ -229,7 +229,8 @@ fn a_history_that_cannot_be_judged_is_an_error() {
 #[test]
 fn a_long_history_is_decided() {
     let mut history = History::default();
-    for n in 0..100_000 {
+    let rounds = if crate::is_long_run() { 500_000 } else { 100_000 };
+    for n in 0..rounds {
         let (at, key) = (10 * n, if n % 2 == 0 { "k" } else { "l" });
         history.write(key, (at, at + 5), &n.to_string(), n + 1);
         history.read(key, (at + 6, at + 8), &n.to_string(), n + 1);

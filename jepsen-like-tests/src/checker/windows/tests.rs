@@ -116,7 +116,8 @@ fn a_write_that_is_answered_late_does_not_stop_the_search() {
 #[test]
 fn a_long_history_is_decided() {
     let mut script = Script::default();
-    for n in 0..100_000_u64 {
+    let rounds: u64 = if crate::is_long_run() { 500_000 } else { 100_000 };
+    for n in 0..rounds {
         let (at, key) = (10 * n, if n % 2 == 0 { "k" } else { "l" });
         script
             .begin(1, at, WRITE, key)
@@ -129,7 +130,7 @@ fn a_long_history_is_decided() {
     let judgement = windows(&events);
     assert_eq!(
         (judgement.violations_total, judgement.counts["operations"]),
-        (0, 200_000)
+        (0, 2 * rounds)
     );
 }
 

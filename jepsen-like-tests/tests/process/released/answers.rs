@@ -7,6 +7,7 @@ pub(super) fn lost(said: &Value, now: &Value, at: &str) -> Option<String> {
     match (said, now) {
         (Value::Object(said), Value::Object(_)) => said.iter().find_map(|(name, said)| match name.as_str() {
             "expires_in_ms" => (now[name].as_u64().unwrap_or(0) == 0).then(|| format!("{at}: it has expired")),
+            _ if now.get(name).is_none() => Some(format!("{at}/{name}: it is missing")),
             _ => lost(said, &now[name], &format!("{at}/{name}")),
         }),
         (Value::Array(said), Value::Array(now)) if said.len() == now.len() => {
@@ -23,5 +24,9 @@ fn what_is_lost_is_found() {
     let now = |a, ms| json!({ "list": [{ "a": a, "new": 2 }], "expires_in_ms": ms });
     assert_eq!(lost(&said, &now(1, 7), ""), None);
     assert_eq!(lost(&said, &now(3, 7), "").unwrap(), "/list/0/a: was 1, is 3");
+    assert_eq!(
+        lost(&json!({ "a": null }), &json!({}), "").unwrap(),
+        "/a: it is missing"
+    );
     assert!(lost(&said, &now(1, 0), "").is_some() && lost(&said, &json!({ "list": [] }), "").is_some());
 }
