@@ -94,12 +94,11 @@ SPEED_PROBE_MS=530
 SERIAL_PERCENT=10
 PROGRESS_SECONDS=60
 
-# How long this machine takes for a fixed piece of work.
+# The CPU time that this machine takes for a fixed piece of work.
 speed_probe_ms() {
-    local started i
-    started=$(now_ms)
-    for ((i = 0; i < 150000; i++)); do :; done
-    printf '%s' $(($(now_ms) - started))
+    local TIMEFORMAT=%3U seconds i
+    seconds=$({ time for ((i = 0; i < 150000; i++)); do :; done; } 2>&1)
+    printf '%s' $((10#${seconds//[.,]/}))
 }
 
 # The minutes that the first build of the program will take on this machine.
