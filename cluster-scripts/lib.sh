@@ -86,30 +86,21 @@ use_profile() {
 }
 use_profile "${QUORATE_PROFILE:-dev}"
 
-# CPU seconds of a first build, and the milliseconds of speed_probe_ms on the machine that measured them.
-ROCKSDB_CPU_SECONDS=420
-declare -A PROGRAM_CPU_SECONDS=([dev]=600 [release]=1800)
-SPEED_PROBE_MS=530
+# CPU seconds of a first build, on the virtual machine of the figures in README.md.
+ROCKSDB_CPU_SECONDS=430
+declare -A PROGRAM_CPU_SECONDS=([dev]=750 [release]=1700)
 # The part of a build that only one core can work on.
 SERIAL_PERCENT=10
 PROGRESS_SECONDS=60
 
-# The CPU time that this machine takes for a fixed piece of work.
-speed_probe_ms() {
-    local TIMEFORMAT=%3U seconds i
-    seconds=$({ time for ((i = 0; i < 150000; i++)); do :; done; } 2>&1)
-    printf '%s' $((10#${seconds//[.,]/}))
-}
-
-# The minutes that the first build of the program will take on this machine.
+# The minutes that the first build of the program will take with this machine's number of cores.
 first_build_minutes() {
     local seconds=${PROGRAM_CPU_SECONDS[$QUORATE_PROFILE]} cores
     compgen -G "${XDG_CACHE_HOME:-${HOME:-}/.cache}/quorate/rocksdb/*.o" >/dev/null || seconds=$((seconds + ROCKSDB_CPU_SECONDS))
     cores=$(nproc)
     [[ ${CARGO_BUILD_JOBS:-} =~ ^[1-9][0-9]*$ ]] && ((CARGO_BUILD_JOBS < cores)) && cores=$CARGO_BUILD_JOBS
-    seconds=$((seconds * $(speed_probe_ms) / SPEED_PROBE_MS))
     seconds=$((seconds * (SERIAL_PERCENT + (100 - SERIAL_PERCENT) / cores) / 100))
-    printf '%s' $((seconds < 60 ? 1 : (seconds + 30) / 60))
+    printf '%s' $(((seconds + 30) / 60))
 }
 
 # show_progress MINUTES: prints a line every minute until it is killed. Cargo is silent while it compiles a large crate.
@@ -133,7 +124,7 @@ build_binary() {
     local minutes progress='' status=0
     if ! compgen -G "$build_dir/deps/librocksdb-*.rlib" >/dev/null; then
         minutes=$(first_build_minutes)
-        echo "The first build takes about $minutes min on this machine. Its result stays in $CARGO_TARGET_DIR." >&2
+        echo "The first build takes about $minutes min, less with a fast processor. Its result stays in $CARGO_TARGET_DIR." >&2
         show_progress "$minutes" &
         progress=$!
     fi

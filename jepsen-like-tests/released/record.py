@@ -144,7 +144,7 @@ def recorded_answer(user, path):
 def record(binary, data, is_format_2):
     version = 4 if is_format_2 else 3
     for node in NODES:
-        wait(f"node {node} is ready", lambda: ask("GET", "/readyz", node=node)[0] == 200)
+        wait(f"node {node} is ready", lambda node=node: ask("GET", "/readyz", node=node)[0] == 200)
     wait(f"cluster version {version}", lambda: do("GET", "/v1/cluster")["version"] == version)
     want = {}
     questions = fill_format_1(want)
@@ -159,7 +159,8 @@ def record(binary, data, is_format_2):
         create = ["backup", "create", "backup", "--key-file", "backup-key"]
         subprocess.run([binary, *create, "--endpoints", f"http://{HOST.format(1)}:{CLIENT}"], cwd=data, check=True)
         for digest in want["files"].values():
-            wait("all nodes have the file", lambda: len(list(data.glob(f"node-*/files/*/{digest}.file"))) == len(NODES))
+            copies = f"node-*/files/*/{digest}.file"
+            wait("all nodes have the file", lambda copies=copies: len(list(data.glob(copies))) == len(NODES))
     (data / "want.json").write_text(json.dumps(want, ensure_ascii=False, indent=1), encoding="utf-8")
     if not do("GET", "/v1/cluster/verify")["agree"]:
         sys.exit("the nodes differ")
@@ -174,7 +175,7 @@ def anonymous(entry):
 
 def main(binary, archive):
     binary = pathlib.Path(binary).resolve()
-    is_format_2 = subprocess.run([binary, "backup", "--help"], capture_output=True).returncode == 0
+    is_format_2 = subprocess.run([binary, "backup", "--help"], capture_output=True, check=False).returncode == 0
     voters = ",".join(f"{n}={HOST.format(n)}:{PEER}=http://{HOST.format(n)}:{CLIENT}" for n in NODES)
     with tempfile.TemporaryDirectory() as folder:
         data, nodes = pathlib.Path(folder), []
