@@ -135,3 +135,7 @@ build_binary() {
     fi
     ((status == 0)) || exit "$status"
 }
+
+# build_with_program PACKAGE: builds another package with the program's dependencies. Under LTO, Cargo compiles some of
+# them differently when the program is not selected, because only the program uses crc-fast, which is also a C library.
+build_with_program() { build --package quorate --package "$1"; }
