@@ -29,7 +29,7 @@ pub mod wait;
 pub mod workload;
 pub mod workloads;
 
-/// Whether `make test-long` runs the tests. It has an optimised program, an idle machine, and time for larger inputs.
+/// Whether `make test-long` runs the tests. It has time for larger inputs.
 pub fn is_long_run() -> bool {
     std::env::var_os("QUORATE_TEST_LONG").is_some()
 }

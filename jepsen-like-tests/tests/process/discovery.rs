@@ -15,18 +15,10 @@ use crate::{CLUSTER_VERSION, SOON};
 const SERVICE: &str = "/v1/services/orders";
 const LIVING_TTL: Duration = Duration::from_secs(2);
 const DYING_TTL: Duration = Duration::from_millis(500);
+const LATE_MAX: Duration = Duration::from_secs(1);
 /// The store counts whole milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-
-/// How long a dead instance may outlive its ttl. Only an optimised node on an idle machine is held to a time.
-fn late_max() -> Duration {
-    if quorate_torture::is_long_run() {
-        Duration::from_secs(1)
-    } else {
-        SOON
-    }
-}
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_dead_go_in_time_and_the_living_stay_through_three_failovers() {
@@ -87,7 +79,7 @@ impl Dead {
         })
     }
 
-    /// Each of the nodes stops showing it after its ttl, and at most [`late_max`] later, counted from `since`.
+    /// Each of the nodes stops showing it after its ttl, and at most a second later, counted from `since`.
     async fn goes(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
         let goes_from = async |node: u64| {
             let (name, patience) = (&self.name, Patience::new("the dead instance goes", SOON));
@@ -103,7 +95,7 @@ impl Dead {
                     return Ok(lived);
                 }
                 ensure!(
-                    asked <= DYING_TTL + late_max(),
+                    asked <= DYING_TTL + LATE_MAX,
                     "node {node} shows {name} after {asked:?}"
                 );
                 patience.again(answer).await?;

@@ -13,8 +13,8 @@ use quorate_torture::workload::{Chat, Sent, messages};
 use crate::SOON;
 
 const TIMEOUT: Duration = Duration::from_millis(1000);
-/// What a busy machine may add to a request's own time-out. The sum is below the node's default of 5 s.
-const SLACK: Duration = Duration::from_millis(3000);
+/// What a busy machine may add to a request's own time-out.
+const SLACK: Duration = Duration::from_millis(1000);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {

@@ -20,9 +20,6 @@ fn quick() -> Options {
     }
 }
 
-/// Longer than any test takes, however busy the machine is.
-const LONG: Duration = Duration::from_secs(60);
-
 fn hello() -> NewMessage {
     NewMessage {
         text: "hello".into(),
@@ -166,7 +163,7 @@ async fn a_node_without_a_leader_is_asked_again_without_waiting_for_its_retry_af
         0 => match refused(503, "no_leader", "not_applied") {
             Reply::Whole(status, mut headers, body) => {
                 // Later than the client's deadline.
-                headers.push(("Retry-After", LONG.as_secs().to_string()));
+                headers.push(("Retry-After", "60".into()));
                 Reply::Whole(status, headers, body)
             }
             other => other,
@@ -231,15 +228,15 @@ async fn a_full_disk_is_told_long_before_the_deadline() {
 async fn the_deadline_holds_and_says_that_nothing_was_applied() {
     let node = FakeNode::start(|_, _| refused(503, "no_leader", "not_applied")).await;
     let options = Options {
-        deadline: Duration::from_micros(1_399_999),
+        deadline: Duration::from_micros(399_999),
         ..quick()
     };
     let client = Client::new(&[&node.url, &dead_url().await], options).unwrap();
     let began = Instant::now();
     let error = client.send("r", &hello()).await.unwrap_err();
-    assert!(began.elapsed() < LONG / 2, "{:?}", began.elapsed());
+    assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
     assert!(
-        matches!(&error, Error::Unavailable { detail, .. } if detail.starts_with("not within 1.4 s: ")),
+        matches!(&error, Error::Unavailable { detail, .. } if detail.starts_with("not within 0.4 s: ")),
         "{error:?}"
     );
     let received = node.received();
@@ -253,7 +250,6 @@ async fn the_deadline_cuts_off_a_silent_node_and_the_outcome_is_unknown() {
     let node = FakeNode::start(|_, _| Reply::Silence).await;
     let options = Options {
         deadline: Duration::from_millis(300),
-        attempt: LONG,
         ..quick()
     };
     let client = Client::new(&[&node.url], options).unwrap();
@@ -264,7 +260,7 @@ async fn the_deadline_cuts_off_a_silent_node_and_the_outcome_is_unknown() {
         .send("r", &hello())
         .await
         .unwrap_err();
-    assert!(began.elapsed() < LONG / 2, "{:?}", began.elapsed());
+    assert!(began.elapsed() < Duration::from_millis(1200), "{:?}", began.elapsed());
     assert!(
         matches!(&error, Error::OutcomeUnknown { key: Some(key), .. } if key == "chosen"),
         "{error:?}"

@@ -180,7 +180,7 @@ async fn out_of_time_it_says_whether_the_change_may_go_on() {
     let leader = Leader::start(vec![Some(refusal(503, "no_leader"))], Vec::new()).await;
     let begun = Instant::now();
     let failure = leader.wait(short).await.expect_err("not in time");
-    assert!(begun.elapsed() < short * 10, "{:?}", begun.elapsed());
+    assert!(begun.elapsed() < short * 2, "{:?}", begun.elapsed());
     assert!(
         matches!(&failure, Failure::Client(error) if error.to_string().contains("no_leader")),
         "nothing was begun: {failure:?}"
