@@ -16,6 +16,7 @@ use quorate_torture::http::Call;
 use quorate_torture::load::Load;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::{Chat, fill};
+use serde_json::json;
 
 use crate::{CLUSTER_VERSION, SOON};
 
@@ -23,8 +24,9 @@ use crate::{CLUSTER_VERSION, SOON};
 const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
 const ARCHIVE_BYTES: u64 = 3 << 20;
 
-/// What of a log is damaged: in the first write of the file. A middle byte may lie in the last one, which a node that was
-/// killed had not confirmed to anyone, so that it may do without, or where nothing was written yet.
+/// The kind of the Raft log's files. Some of them hold only zeros or purged entries, and damage to those is harmless.
+const SEGMENTS: &str = "log/segments/*.log";
+/// Where a write-ahead log of RocksDB is damaged. A middle byte may lie where nothing was written yet.
 const IN_THE_FIRST_WRITE: usize = 20;
 /// So many writes are in the log, seen by its mark. The node marks each as confirmed before it begins the next, and few
 /// of them have no entries.
@@ -57,9 +59,9 @@ async fn damage_to_the_log_and_to_the_identity_is_found() {
         ("IDENTITY", Damage::Flip),
         ("IDENTITY", Damage::Cut),
         ("IDENTITY", Damage::Delete),
-        ("log/segments/*.log", Damage::Flip),
-        ("log/segments/*.log", Damage::Cut),
-        ("log/segments/*.log", Damage::Delete),
+        (SEGMENTS, Damage::Flip),
+        (SEGMENTS, Damage::Cut),
+        (SEGMENTS, Damage::Delete),
         ("log", Damage::Delete),
     ] {
         let outcome = outcomes.get(&(kind.to_owned(), damage as u8));
@@ -87,6 +89,8 @@ struct Victim {
     id: u64,
     /// Its directory as it was when it was stopped last.
     good: PathBuf,
+    /// The text of a message that the node synced and confirmed shortly before it was stopped last.
+    confirmed: String,
     replaced: bool,
 }
 
@@ -106,12 +110,13 @@ impl Victim {
             cluster.take_snapshot(id).await.unwrap();
         }
         let good = cluster.folder().join("good");
-        let victim = Self {
+        let mut victim = Self {
             cluster,
             chat,
             load,
             id,
             good,
+            confirmed: String::new(),
             replaced: false,
         };
         victim.fresh().await;
@@ -123,17 +128,25 @@ impl Victim {
     }
 
     /// Stops the node, so that it has all kinds of files. Keeps a copy.
-    async fn fresh(&self) {
+    async fn fresh(&mut self) {
         if self.cluster.node(self.id).process().runs() {
             self.cluster.kill(self.id).await.unwrap();
         }
         self.cluster.restart(self.id).unwrap();
         self.cluster.wait_ready(&[self.id]).await.unwrap();
-        let position = self
-            .cluster
-            .wait_writable(self.cluster.others(self.id)[0], "side")
-            .await
-            .unwrap();
+        let via = self.cluster.others(self.id)[0];
+        self.cluster.wait_writable(via, "side").await.unwrap();
+        self.confirmed = format!("confirmed-{:032x}", rand::random::<u128>());
+        let message = json!({ "text": self.confirmed, "client_id": self.confirmed });
+        let position = eventually("the message is committed", SOON, async || {
+            let send = Call::post("/v1/rooms/side/messages", &message);
+            let answer = self.cluster.expect(via, send, 201).await;
+            answer
+                .and_then(|answer| answer.position())
+                .map_err(|error| error.to_string())
+        })
+        .await
+        .unwrap();
         let there = Call::get("/v1/rooms/side?level=local")
             .min_position(&position)
             .timeout(SOON);
@@ -177,13 +190,25 @@ impl Victim {
         outcomes
     }
 
+    /// The file of that kind to damage, and the offset in it.
+    fn target(&self, kind: &str) -> (PathBuf, usize) {
+        if kind == SEGMENTS {
+            return find_in_log(&self.dir(), &self.confirmed);
+        }
+        let Some(file) = kinds(&self.dir()).remove(kind) else {
+            return (self.dir().join(kind), 0);
+        };
+        let middle = fs::metadata(&file).unwrap().len() as usize / 2;
+        match kind.ends_with(".log") {
+            true => (file, middle.min(IN_THE_FIRST_WRITE)),
+            false => (file, middle),
+        }
+    }
+
     async fn damage(&mut self, kind: &str, damage: Damage) -> Outcome {
-        let place = kinds(&self.dir())
-            .get(kind)
-            .cloned()
-            .unwrap_or_else(|| self.dir().join(kind));
+        let (file, offset) = self.target(kind);
         self.chat.history.fault(&format!("{damage:?} {kind}"), Some(self.id));
-        apply(damage, &place);
+        apply(damage, &file, offset);
         let node = self.cluster.node(self.id);
         let before = node.process().log_bytes();
         self.cluster.restart(self.id).unwrap();
@@ -265,7 +290,7 @@ impl Victim {
 
     async fn end(mut self) {
         if !self.replaced {
-            apply(Damage::Delete, &self.dir().join("log"));
+            apply(Damage::Delete, &self.dir().join("log"), 0);
             self.replace().await;
         }
         self.cluster.restart(self.id).unwrap();
@@ -335,23 +360,29 @@ fn kind_of(path: &str) -> String {
     kind
 }
 
-fn apply(damage: Damage, place: &Path) {
-    let at = |length: usize| match place.extension().is_some_and(|extension| extension == "log") {
-        true => IN_THE_FIRST_WRITE.min(length / 2),
-        false => length / 2,
-    };
+/// The newest segment of the Raft log that holds the text, and the text's offset in it.
+fn find_in_log(dir: &Path, text: &str) -> (PathBuf, usize) {
+    let segments = fs::read_dir(dir.join("log/segments")).unwrap();
+    let found = segments.filter_map(|entry| {
+        let path = entry.unwrap().path();
+        let bytes = fs::read(&path).unwrap();
+        let offset = bytes.windows(text.len()).position(|window| window == text.as_bytes())?;
+        Some((path, offset))
+    });
+    found.max().expect("the log holds what the node has confirmed")
+}
+
+fn apply(damage: Damage, place: &Path, offset: usize) {
     match damage {
         Damage::Flip => {
             let mut bytes = fs::read(place).unwrap();
             assert!(!bytes.is_empty(), "{} is empty", place.display());
-            let at = at(bytes.len());
-            bytes[at] ^= 4;
+            bytes[offset] ^= 4;
             fs::write(place, bytes).unwrap();
         }
         Damage::Cut => {
             let file = File::options().write(true).open(place).unwrap();
-            let length = fs::metadata(place).unwrap().len() as usize;
-            file.set_len(at(length) as u64).unwrap();
+            file.set_len(offset as u64).unwrap();
         }
         Damage::Delete if place.is_dir() => fs::remove_dir_all(place).unwrap(),
         Damage::Delete => fs::remove_file(place).unwrap(),
