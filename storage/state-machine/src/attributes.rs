@@ -1,107 +1,91 @@
 //! Attributes: a JSON object that users and rooms carry and the store does not understand. It is
-//! kept as canonical text, so that replicas and retries agree byte for byte.
+//! kept as canonical text, so that replicas and retries agree byte for byte. It never becomes a tree, which can take a
+//! hundred times the memory of its text.
 
-use serde_json::{Map, Value};
+mod canonical;
+#[cfg(test)]
+mod tests;
 
-type Object = Map<String, Value>;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-/// The object in the text, or why there is none.
-pub(crate) fn parse(text: &str) -> Result<Object, String> {
-    match serde_json::from_str(text) {
-        Ok(Value::Object(object)) => Ok(object),
-        Ok(_) => Err("not a JSON object".to_owned()),
-        Err(error) => Err(format!("not JSON: {error}")),
+use crate::command::Command;
+
+impl Command {
+    /// JSON as commands carry it: keys sorted, no white space. None if it has more than `bytes_max` bytes in that form.
+    /// The error says why the text is not JSON.
+    pub fn canonical_json(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
+        canonical::of(text, bytes_max)
     }
 }
 
-/// Canonical text: keys sorted (whichever map another crate makes serde_json use), no white space.
+/// The canonical text of an object.
+pub(crate) struct Object(String);
+
+/// The object in the text, or why there is none.
+pub(crate) fn parse(text: &str) -> Result<Object, String> {
+    object(canonical::of(text, usize::MAX)?)
+}
+
+fn object(canonical: Option<String>) -> Result<Object, String> {
+    let object = canonical.filter(|text| text.starts_with('{'));
+    object.map(Object).ok_or_else(|| "not a JSON object".to_owned())
+}
+
+/// Takes the text out.
 pub(crate) fn write(object: &mut Object) -> String {
-    object.sort_keys();
-    object.values_mut().for_each(Value::sort_all_objects);
-    serde_json::to_string(object).expect("a JSON value can be written")
+    std::mem::take(&mut object.0)
 }
 
 /// Canonical text of any value but null.
 pub(crate) fn canonical_value(text: &str) -> Result<String, String> {
-    match serde_json::from_str(text) {
-        Ok(Value::Null) => Err("null is no value".to_owned()),
-        Ok(mut value) => {
-            value.sort_all_objects();
-            Ok(serde_json::to_string(&value).expect("a JSON value can be written"))
-        }
-        Err(error) => Err(format!("not JSON: {error}")),
+    match canonical::of(text, usize::MAX)? {
+        Some(text) if text == "null" => Err("null is no value".to_owned()),
+        Some(text) => Ok(text),
+        None => Err("too long".to_owned()),
     }
 }
 
 /// JSON Merge Patch (RFC 7396) of two canonical texts.
 pub(crate) fn merge(target: Option<&str>, patch: &str) -> Result<String, String> {
-    let mut object = target.map_or(Ok(Object::new()), parse)?;
-    merge_object(&mut object, parse(patch)?);
-    Ok(write(&mut object))
+    // An earlier patch may have left a key first that `parse` takes for more than a key.
+    let read = |text| parse(text).or_else(|_| object(canonical::literally(text)?));
+    Ok(merge_objects(&read(target.unwrap_or("{}"))?.0, &read(patch)?.0))
 }
 
-/// The parser bounds the nesting (128), and so the recursion.
-fn merge_object(target: &mut Object, patch: Object) {
-    for (key, value) in patch {
-        match value {
-            Value::Null => {
-                target.remove(&key);
-            }
-            Value::Object(patch) => {
-                let slot = target.entry(key).or_insert(Value::Null);
-                if !slot.is_object() {
-                    *slot = Value::Object(Object::new());
-                }
-                merge_object(slot.as_object_mut().expect("it was made one"), patch);
-            }
-            value => {
-                target.insert(key, value);
-            }
+/// The parser bounds the nesting, and so the recursion.
+fn merge_objects(target: &str, patch: &str) -> String {
+    let mut merged: BTreeMap<String, Cow<'_, str>> = members(target).map(|(key, value)| (key, value.into())).collect();
+    for (key, value) in members(patch) {
+        let before = merged.remove(&key).filter(|before| before.starts_with('{'));
+        if value.starts_with('{') {
+            merged.insert(key, merge_objects(before.as_deref().unwrap_or("{}"), value).into());
+        } else if value != "null" {
+            merged.insert(key, value.into());
         }
     }
+    let written = |(key, value)| format!("{}:{value}", serde_json::Value::String(key));
+    format!("{{{}}}", merged.into_iter().map(written).collect::<Vec<_>>().join(","))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The cases of RFC 7396, appendix A, whose target and patch are objects.
-    #[test]
-    fn merges_as_the_rfc_says() {
-        for (target, patch, result) in [
-            (r#"{"a":"b"}"#, r#"{"a":"c"}"#, r#"{"a":"c"}"#),
-            (r#"{"a":"b"}"#, r#"{"b":"c"}"#, r#"{"a":"b","b":"c"}"#),
-            (r#"{"a":"b"}"#, r#"{"a":null}"#, r#"{}"#),
-            (r#"{"a":"b","b":"c"}"#, r#"{"a":null}"#, r#"{"b":"c"}"#),
-            (r#"{"a":["b"]}"#, r#"{"a":"c"}"#, r#"{"a":"c"}"#),
-            (r#"{"a":"c"}"#, r#"{"a":["b"]}"#, r#"{"a":["b"]}"#),
-            (
-                r#"{"a":{"b":"c"}}"#,
-                r#"{"a":{"b":"d","c":null}}"#,
-                r#"{"a":{"b":"d"}}"#,
-            ),
-            (r#"{"a":[{"b":"c"}]}"#, r#"{"a":[1]}"#, r#"{"a":[1]}"#),
-            (r#"{"e":null}"#, r#"{"a":1}"#, r#"{"a":1,"e":null}"#),
-            (r#"{}"#, r#"{"a":{"bb":{"ccc":null}}}"#, r#"{"a":{"bb":{}}}"#),
-        ] {
-            assert_eq!(merge(Some(target), patch).as_deref(), Ok(result), "{target} + {patch}");
+/// The keys of a canonical object, each with the text of its value.
+fn members(object: &str) -> impl Iterator<Item = (String, &str)> {
+    let (mut depth, mut in_string, mut is_escaped) = (0, false, false);
+    let mut parts = object[1..object.len() - 1].split(move |character| {
+        match character {
+            _ if is_escaped => is_escaped = false,
+            '\\' => is_escaped = true,
+            '"' => in_string = !in_string,
+            _ if in_string => {}
+            '[' | '{' => depth += 1,
+            ']' | '}' => depth -= 1,
+            ':' | ',' => return depth == 0,
+            _ => {}
         }
-        assert_eq!(
-            merge(None, r#"{"z":{"b":1,"a":2}}"#).as_deref(),
-            Ok(r#"{"z":{"a":2,"b":1}}"#)
-        );
-    }
-
-    /// A patch of one field must not move a number in another one.
-    #[test]
-    fn canonical_text_is_a_fixed_point() {
-        for text in [
-            r#"{"a":0.1,"b":31.245270191439438,"c":121.48791951161945,"d":1e300,"e":-0.0}"#,
-            r#"{"a":9007199254740993,"b":18446744073709551615,"c":"\u0001é"}"#,
-        ] {
-            let once = write(&mut parse(text).unwrap());
-            assert_eq!(write(&mut parse(&once).unwrap()), once);
-            assert_eq!(merge(Some(&once), "{}").unwrap(), once);
-        }
-    }
+        false
+    });
+    std::iter::from_fn(move || {
+        let (key, value) = (parts.next()?, parts.next()?);
+        Some((serde_json::from_str(key).expect("a canonical key is a string"), value))
+    })
 }
