@@ -69,6 +69,12 @@ pub trait Replica: Send + Sync + 'static {
     /// The cluster as this node sees it; asks the other nodes for their part, within the deadline.
     fn cluster(&self, deadline: Instant) -> BoxFuture<'_, ClusterStatus>;
 
+    /// Why this member is not current: it is behind, or it is refused. It is as new as the last call of
+    /// [`Self::cluster`], and needs no IO. By default nothing is known.
+    fn node_problem(&self, _id: u64) -> Option<String> {
+        None
+    }
+
     /// Begins to add a node, or to put it in the place of another. Done by the leader, which any node
     /// asks; the progress is in [`ClusterStatus::changes`]. Asking again for what is under way or done
     /// answers the same.

@@ -15,6 +15,9 @@ tests:
       - {series: 'quorate_log_fsync_seconds_bucket{job="quorate", instance="a", le="0.01"}', values: '0+600x510'}
       - {series: 'quorate_log_fsync_seconds_bucket{job="quorate", instance="a", le="+Inf"}', values: '0+600x510'}
       - {series: 'quorate_disk_low{job="quorate", instance="a"}', values: '0x510'}
+      - {series: 'quorate_peer_refused{job="quorate", instance="a", peer="2"}', values: '0x510'}
+      - {series: 'quorate_clock_offset_seconds{job="quorate", instance="a"}', values: '-0.5x510'}
+      - {series: 'quorate_peer_names_unresolved{job="quorate", instance="a"}', values: '0x10 1 0x500'}
       - {series: 'quorate_disk_free_bytes{job="quorate", instance="a"}', values: '100000000000-1000000x510'}
       - {series: 'quorate_state_differs{job="quorate", instance="a", node="2"}', values: '0x510'}
       - {series: 'quorate_raft_committed_index{job="quorate", instance="a"}', values: '50+6000x510'}
@@ -31,6 +34,35 @@ tests:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 12m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1h, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 8h, exp_samples: []}
+
+  - name: an older copy, a wrong clock and a dead name server
+    interval: 1m
+    input_series:
+      - {series: 'quorate_peer_refused{job="quorate", instance="a", peer="2"}', values: '0 1x9'}
+      - {series: 'quorate_clock_offset_seconds{job="quorate", instance="a"}', values: '0 -60x9'}
+      - {series: 'quorate_peer_names_unresolved{job="quorate", instance="a"}', values: '0 2x9'}
+    alert_rule_test:
+      - alertname: QuorateNodeRefused
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: quorate, peer: '2', severity: critical}
+            exp_annotations:
+              summary: 'Node 2 went back in time, or has writes that the cluster lost'
+              runbook: 'OPERATIONS.md#a-node-went-back-in-time'
+      - alertname: QuorateClockWrong
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'The clock of a differs from those of the other nodes'
+              runbook: 'OPERATIONS.md#a-clock-is-wrong'
+      - alertname: QuorateNamesUnresolved
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {job: quorate, instance: a, severity: warning}
+            exp_annotations:
+              summary: 'a cannot resolve the name of a peer'
+              runbook: 'OPERATIONS.md#alarms'
 
   - name: nodes that are down, or start again and again
     interval: 1m

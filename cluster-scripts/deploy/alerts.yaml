@@ -65,6 +65,31 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is full: writes may be refused'
           runbook: 'OPERATIONS.md#a-disk-is-full'
 
+      # A refused node ends, so its peers tell of it.
+      - alert: QuorateNodeRefused
+        expr: max by (job, peer) (quorate_peer_refused) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Node {{ $labels.peer }} went back in time, or has writes that the cluster lost'
+          runbook: 'OPERATIONS.md#a-node-went-back-in-time'
+
+      - alert: QuorateClockWrong
+        expr: abs(quorate_clock_offset_seconds) > 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} differs from those of the other nodes'
+          runbook: 'OPERATIONS.md#a-clock-is-wrong'
+
+      - alert: QuorateNamesUnresolved
+        expr: quorate_peer_names_unresolved > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot resolve the name of a peer'
+          runbook: 'OPERATIONS.md#alarms'
+
       - alert: QuorateStateDiffers
         expr: max by (job, node) (quorate_state_differs) == 1
         labels: {severity: critical}

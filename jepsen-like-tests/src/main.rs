@@ -220,6 +220,7 @@ async fn run_settings(
         .tls(settings.tls)
         .receiver(workloads.iter().any(|workload| workload.receives()))
         .for_faults(isolation)
+        .named_peers()
         .start()
         .await?;
     let parts = Parts {
@@ -399,7 +400,7 @@ fn list(here: bool) -> Result<u8> {
 
 /// The kinds of faults that cannot be made on this machine, and why: that depends on what a cluster can have here.
 async fn refused_here(isolation: Option<Isolation>) -> Result<BTreeMap<&'static str, String>> {
-    let cluster = Cluster::options().for_faults(isolation).start().await?;
+    let cluster = Cluster::options().for_faults(isolation).named_peers().start().await?;
     let refused = nemesis::all()
         .into_iter()
         .filter_map(|fault| Some((fault.kind(), fault.permitted(&cluster).err()?)));

@@ -9,12 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use futures::future::join_all;
+use futures::future::{join_all, try_join_all};
 use quorate_storage::state::StateStore;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::config::InitialMember;
+use crate::following::removed_message;
 use crate::node::NodeCore;
 use crate::peers::connection::{Connection, DialError};
 use crate::peers::frame::Purpose;
@@ -24,6 +25,8 @@ use crate::types::{Member, Membership, StoredMembership};
 
 /// Peers that are still starting are asked again after this.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// How often an empty node that waits for a leader greets its peers.
+const GREET_EVERY: Duration = Duration::from_secs(1);
 /// How often a node that waits for its peers says so.
 const SAY_AFTER: Duration = Duration::from_secs(5);
 
@@ -48,7 +51,7 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
             lowest,
             "this store is empty: waiting for the node with the lowest id to initialise the cluster"
         );
-        return Ok(());
+        return wait_for_leader(&core, initial).await;
     }
     let mut said = Instant::now();
     loop {
@@ -68,7 +71,7 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
                         peer = peer.id,
                         "a peer belongs to a cluster already: this node waits for its leader"
                     );
-                    return Ok(());
+                    return wait_for_leader(&core, initial).await;
                 }
                 None => missing.push(member.id),
             }
@@ -84,6 +87,23 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
             () = core.stopping.cancelled() => return Ok(()),
             () = tokio::time::sleep(ASK_AGAIN_AFTER) => {}
         }
+    }
+}
+
+/// Greets the peers until a leader has made this node a member. No leader contacts an id that was removed, so the node
+/// has to ask to find that out.
+async fn wait_for_leader<S: StateStore>(core: &NodeCore<S>, initial: &[InitialMember]) -> anyhow::Result<()> {
+    loop {
+        tokio::select! {
+            biased;
+            () = core.stopping.cancelled() => return Ok(()),
+            () = tokio::time::sleep(GREET_EVERY) => {}
+        }
+        if core.book.has_members() {
+            return Ok(());
+        }
+        let others = initial.iter().filter(|member| member.id != core.book.id);
+        try_join_all(others.map(|member| greet(core, member))).await?;
     }
 }
 
@@ -108,6 +128,10 @@ async fn greet<S: StateStore>(core: &NodeCore<S>, member: &InitialMember) -> any
         }) => {
             bail!(wiped_message(core.book.id, core.book.store_id, member.id, known))
         }
+        Err(DialError::Handshake {
+            error: HandshakeError::Refused { removed: true, .. },
+            ..
+        }) => bail!(removed_message(core.book.id, member.id)),
         Err(error) => {
             tracing::debug!(peer = member.id, %error, "a peer is not there yet");
             Ok(None)

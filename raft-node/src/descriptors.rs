@@ -1,29 +1,54 @@
-//! File descriptors: every connection takes one, and the usual soft limit, 1024, was made for programs
-//! that use `select`.
+//! File descriptors. Every connection takes one, and a node that cannot open a file of its log ends. So clients get only
+//! what is left of the process's limit after a reserve.
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use quorate_api::Limits;
 
-/// For what is no client's connection: at most 256 peers' connections, 784 files of RocksDB, a snapshot on
+/// For what is no client's: at most 256 peers' connections, 784 files of RocksDB, a snapshot on
 /// its way, 512 notifications, some hundred files of the search index, and sockets that are just being refused.
-const OTHERS: u64 = 2048;
+const RESERVE: u64 = 2048;
+/// One user may have a quarter of the uploads and downloads, which must be at least one.
+const TRANSFERS_MIN: usize = 4;
 
-/// Raises the soft limit to the hard one, and tells the operator if the connections that the node would
-/// take do not fit: then it runs out of descriptors before its own bound turns connections away.
-pub fn make_room(connections_max: usize) {
-    let limit = match raise() {
-        Ok(limit) => limit,
-        Err(error) => {
-            tracing::warn!(%error, "failed to raise the limit of open files");
-            return;
-        }
-    };
-    let wanted = connections_max as u64 + OTHERS;
+/// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and warns.
+pub(crate) fn fit(limits: &mut Limits) {
+    let Some(limit) = raise_or_warn() else { return };
+    let wanted = wanted(limits);
     if limit < wanted {
+        shrink(limits, limit);
         tracing::warn!(
             limit,
             wanted,
-            "the limit of open files is too low for all connections that this node would take; \
-             raise it (ulimit -n, LimitNOFILE=)"
+            connections_max = limits.connections_max,
+            "the limit of open files is low, so this node admits fewer connections; raise it (ulimit -n, LimitNOFILE=)"
+        );
+    }
+}
+
+/// The limit of open files that these limits need. An upload or a download has a file open beside its connection.
+pub(crate) fn wanted(limits: &Limits) -> u64 {
+    (limits.connections_max + limits.uploads_max + limits.downloads_max) as u64 + RESERVE
+}
+
+/// Lowers all limits of clients by one factor. The reserve is at most three quarters of `limit`.
+fn shrink(limits: &mut Limits, limit: u64) {
+    let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), wanted(limits) - RESERVE);
+    let scaled = |bound: usize| usize::try_from(bound as u64 * available / needed).unwrap_or(bound);
+    limits.connections_max = scaled(limits.connections_max);
+    limits.streams_max = scaled(limits.streams_max);
+    limits.waits_max = scaled(limits.waits_max);
+    limits.uploads_max = scaled(limits.uploads_max).max(TRANSFERS_MIN);
+    limits.downloads_max = scaled(limits.downloads_max).max(TRANSFERS_MIN);
+}
+
+/// Raises the soft limit to the hard one, and warns if so many connections do not fit beside the reserve.
+pub fn make_room(connections_max: usize) {
+    let wanted = connections_max as u64 + RESERVE;
+    if let Some(limit) = raise_or_warn().filter(|limit| *limit < wanted) {
+        tracing::warn!(
+            limit,
+            wanted,
+            "the limit of open files is too low for all connections; raise it (ulimit -n, LimitNOFILE=)"
         );
     }
 }
@@ -40,6 +65,18 @@ pub fn raise() -> nix::Result<u64> {
     Ok(hard)
 }
 
+/// The soft limit.
+pub(crate) fn limit() -> Option<u64> {
+    getrlimit(Resource::RLIMIT_NOFILE).ok().map(|(soft, _)| soft)
+}
+
+fn raise_or_warn() -> Option<u64> {
+    if let Err(error) = raise() {
+        tracing::warn!(%error, "failed to raise the limit of open files");
+    }
+    limit()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -50,5 +87,19 @@ mod tests {
         setrlimit(Resource::RLIMIT_NOFILE, hard.min(512), hard).expect("a soft limit can be lowered");
         assert_eq!(raise(), Ok(hard));
         assert_eq!(getrlimit(Resource::RLIMIT_NOFILE), Ok((hard, hard)));
+    }
+
+    #[test]
+    fn clients_leave_the_reserve_and_streams_leave_connections() {
+        for (limit, reserve) in [(1024, 760), (4096, RESERVE), (16_384, RESERVE)] {
+            let mut limits = Limits::default();
+            shrink(&mut limits, limit);
+            let taken = wanted(&limits) - RESERVE;
+            assert!(
+                (limit - reserve - 16..=limit - reserve).contains(&taken),
+                "{taken} of {limit}"
+            );
+            assert!(limits.streams_max < limits.connections_max && limits.uploads_max >= TRANSFERS_MIN);
+        }
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_storage::log::LogStore;
+use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
 use tokio::sync::watch;
 
@@ -21,6 +22,9 @@ use crate::journal::{JournalBounds, keep_journal_bounded};
 use crate::metrics::VerifyMetrics;
 use crate::moves::say_who_is_missing;
 use crate::node::NodeCore;
+use crate::peer_notes;
+use crate::refusal::end_when_refused;
+use crate::reports::collect_reports_regularly;
 use crate::snapshots::Snapshots;
 use crate::start::OnClusterId;
 use crate::state_machine::Removed;
@@ -40,6 +44,8 @@ pub(crate) struct Duties<L, S> {
     pub(crate) oldest_unsynced: OldestUnsynced,
     pub(crate) on_cluster_id: OnClusterId,
     pub(crate) compared: VerifyMetrics,
+    /// None: the stores are in memory.
+    pub(crate) dir: Option<Arc<NodeDir>>,
 }
 
 impl<L: LogStore, S: StateStore> Duties<L, S> {
@@ -61,6 +67,15 @@ impl<L: LogStore, S: StateStore> Duties<L, S> {
             follow_membership(node(), self.on_cluster_id),
         );
         begin(core, "following removals", follow_removals(node(), self.removed));
+        begin(core, "collecting reports", collect_reports_regularly(node()));
+        begin(
+            core,
+            "watching for a refusal",
+            end_when_refused(node(), self.dir.clone()),
+        );
+        if let Some(dir) = self.dir {
+            begin(core, "storing notes on peers", peer_notes::keep_stored(node(), dir));
+        }
         begin(core, "keeping the membership", keep_membership(node(), self.own));
         begin(core, "looking for a leader", say_who_is_missing(node()));
         begin(core, "watching the leader", watch_leader(node()));

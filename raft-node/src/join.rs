@@ -16,6 +16,7 @@ use tokio::time::Instant;
 
 use crate::config::{InitialMember, Tls};
 use crate::node::NodeCore;
+use crate::self_replacement::predecessors;
 use crate::start::OnClusterId;
 use crate::trust::trust;
 
@@ -32,6 +33,27 @@ pub async fn join<S: StateStore>(
     tls: &Tls,
     on_cluster_id: OnClusterId,
 ) -> anyhow::Result<()> {
+    join_as(Joining::Added, core, own, endpoints, token, tls, on_cluster_id).await
+}
+
+/// What a node asks the cluster for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Joining {
+    /// To be added, unless an operator has announced it as a replacement.
+    Added,
+    /// To take the place of the member at its own address (see [`crate::self_replacement`]).
+    AtOwnAddress,
+}
+
+pub(crate) async fn join_as<S: StateStore>(
+    joining: Joining,
+    core: Arc<NodeCore<S>>,
+    own: InitialMember,
+    endpoints: &[String],
+    token: Option<String>,
+    tls: &Tls,
+    on_cluster_id: OnClusterId,
+) -> anyhow::Result<()> {
     if core
         .raft
         .is_initialized()
@@ -40,21 +62,13 @@ pub async fn join<S: StateStore>(
     {
         return Ok(());
     }
-    let options = Options {
-        token,
-        ..Options::default()
-    };
-    let client = match endpoints.iter().any(|url| is_encrypted(url)) {
-        true => Client::trusting(endpoints, options, &trust(tls)?),
-        false => Client::new(endpoints, options),
-    };
-    let client = client.context("join")?;
+    let client = client(endpoints, token, tls).context("join")?;
     let mut said = None::<Instant>;
     loop {
         if core.stopping.is_cancelled() || core.book.has_members() {
             return Ok(());
         }
-        let detail = match ask(&core, &client, &own, &on_cluster_id).await? {
+        let detail = match ask(joining, &core, &client, &own, &on_cluster_id).await? {
             Asked::Under(detail) => detail,
             Asked::Later(reason) => reason,
         };
@@ -72,6 +86,18 @@ pub async fn join<S: StateStore>(
     }
 }
 
+/// For asking the cluster at these client URLs as root.
+pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Client> {
+    let options = Options {
+        token,
+        ..Options::default()
+    };
+    Ok(match endpoints.iter().any(|url| is_encrypted(url)) {
+        true => Client::trusting(endpoints, options, &trust(tls)?)?,
+        false => Client::new(endpoints, options)?,
+    })
+}
+
 enum Asked {
     /// The cluster is about it.
     Under(String),
@@ -79,6 +105,7 @@ enum Asked {
 }
 
 async fn ask<S: StateStore>(
+    joining: Joining,
     core: &NodeCore<S>,
     client: &Client,
     own: &InitialMember,
@@ -113,11 +140,21 @@ async fn ask<S: StateStore>(
         })
         .collect();
     core.book.set_hints(&members);
+    let replaces = match (joining, predecessors(&cluster, own.id, &own.peer_addr)) {
+        (Joining::Added, _) => None,
+        (Joining::AtOwnAddress, (voter, None)) => voter,
+        (Joining::AtOwnAddress, (_, Some(learner))) => {
+            return Ok(Asked::Later(match client.remove_node(learner).await {
+                Ok(()) => format!("node {learner} was removed, which had lost its data before it could vote"),
+                Err(error) => error.to_string(),
+            }));
+        }
+    };
     let node = NewNode {
         id: own.id,
         client_url: own.client_url.clone(),
         peer_addr: own.peer_addr.clone(),
-        replaces: None,
+        replaces,
     };
     match client.add_node(&node).await {
         Ok(change) => Ok(Asked::Under(format!("{:?}: {}", change.step, change.detail))),

@@ -76,9 +76,22 @@ impl<S: StateStore> NodeCore<S> {
             return Ok(AdminReply::Done);
         }
         let others = || standing.nodes.iter().filter(|(other, _)| **other != id);
-        // A slip in a flag must not make a healthy node unreachable.
-        if id != self.book.id || others().any(|(_, member)| member.peer_addr == moved.peer_addr) {
-            self.look_for(id, &moved.peer_addr).await?;
+        let at_new_address = async {
+            // A slip in a flag must not make a healthy node unreachable.
+            match id != self.book.id || others().any(|(_, member)| member.peer_addr == moved.peer_addr) {
+                true => self.look_for(id, &moved.peer_addr).await,
+                false => Ok(Some(self.run.0)),
+            }
+        };
+        let (new_run, old_run) = tokio::join!(at_new_address, self.look_for(id, &member.peer_addr));
+        // One process may answer at both addresses.
+        if let (Some(new_run), Ok(Some(old_run))) = (new_run?, old_run)
+            && new_run != old_run
+        {
+            return Err(AdminRefusal::AlreadyExists(format!(
+                "another process still answers as node {id} at {}: one of the two is a clone, and must be stopped",
+                member.peer_addr
+            )));
         }
         // Nodes may have changed places: then the other one will say where it is.
         if let Some((other, _)) = others().find(|(_, member)| member.client_url == moved.client_url) {
@@ -109,10 +122,11 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    async fn look_for(&self, id: u64, peer_addr: &str) -> Result<(), AdminRefusal> {
+    /// Which run of the node's process answers at this address. None: its build does not say.
+    async fn look_for(&self, id: u64, peer_addr: &str) -> Result<Option<u128>, AdminRefusal> {
         let found = Connection::dial(peer_addr.to_owned(), &self.pool, id, Purpose::Bootstrap, DIAL_TIMEOUT).await;
         found
-            .map(|_| ())
+            .map(|connection| connection.greeted.run)
             .map_err(|error| AdminRefusal::Invalid(format!("node {id} is not at its new address: {error}")))
     }
 }

@@ -32,6 +32,7 @@ use tokio_util::sync::CancellationToken;
 use crate::backups::Backups;
 use crate::changes::shown::Changes;
 use crate::clock::{Clock, Wall};
+use crate::cluster_time::ClusterTime;
 use crate::compaction::wanted::Compaction;
 use crate::config::Tls;
 use crate::disk::guard::DiskGuard;
@@ -45,6 +46,7 @@ use crate::peers::frame::{Blob, ForwardError, Reply, Request};
 use crate::peers::{PeerBook, Pool, Purpose};
 use crate::proposer::{ProposeError, Proposer};
 use crate::read_index::{ReadIndex, ReadIndexError};
+use crate::reports::Reports;
 use crate::round_trips::RoundTrips;
 use crate::state_hashes::StateHashes;
 use crate::state_machine::AppliedNow;
@@ -94,8 +96,10 @@ pub struct NodeCore<S: StateStore> {
     pub whispers: Whispers,
     pub backups: Backups,
     pub(crate) files: OnceLock<Weak<Files<S>>>,
-    /// For showing.
+    /// The time of day on which most nodes agree, for showing.
     pub wall: Wall,
+    pub(crate) time: Arc<ClusterTime>,
+    pub(crate) reports: Reports,
     /// Held by the leader while it has all nodes compared.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
@@ -403,6 +407,8 @@ impl<S: StateStore> NodeCore<S> {
             Level::Present => 0,
         };
         self.wait_applied(index, options.min_position, deadline).await?;
+        let refused = self.book.confirmations.check();
+        refused.map_err(|refusal| ReplicaError::NotReady(refusal.to_string()))?;
         let may_take_long = question.may_take_long();
         let read = || self.state.read(|view| question.put_to(view));
         aside_if(may_take_long, read).map_err(|error| {
@@ -497,6 +503,10 @@ impl<S: StateStore> Replica for NodeCore<S> {
 
     fn cluster(&self, deadline: std::time::Instant) -> BoxFuture<'_, ClusterStatus> {
         Box::pin(self.cluster_status(Instant::from_std(deadline)))
+    }
+
+    fn node_problem(&self, id: u64) -> Option<String> {
+        NodeCore::node_problem(self, id)
     }
 
     fn add_node(&self, node: NewNode, deadline: std::time::Instant) -> BoxFuture<'_, Result<Change, AdminError>> {

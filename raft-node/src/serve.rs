@@ -27,12 +27,17 @@ use crate::config::Config;
 use crate::descriptors;
 use crate::files::Files;
 use crate::founding::{Founder, found};
+use crate::join::Joining;
 use crate::metrics::Metrics;
 use crate::newest_backups::{Shown, newest_backups};
 use crate::node::NodeCore;
+use crate::peer_gauges::PeerGauges;
+use crate::peer_notes;
 use crate::peers::tls::Tls;
 use crate::peers::transport::{BoxListener, SharedTransport, Tcp};
-use crate::start::{Parts, start};
+use crate::self_replacement;
+use crate::settings_metrics;
+use crate::start::{Parts, start_in};
 use crate::stores::open_stores;
 use crate::supervisor::Supervisor;
 use crate::tasks::tell_last;
@@ -52,6 +57,24 @@ type Core = NodeCore<RocksState>;
 /// Runs a node until a signal ends it (`Ok`) or it cannot go on (`Err`). `lines_dropped` says how many lines could not be
 /// logged since the process started.
 pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync + 'static) -> anyhow::Result<()> {
+    run_as(Joining::Added, config, lines_dropped).await
+}
+
+/// As [`run`], but a node whose directory is empty takes the place of the member at its own address
+/// (see [`self_replacement`]).
+pub async fn run_replacing_if_empty(
+    config: Config,
+    lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
+) -> anyhow::Result<()> {
+    let config = self_replacement::choose_id(config).await?;
+    run_as(Joining::AtOwnAddress, config, lines_dropped).await
+}
+
+async fn run_as(
+    joining: Joining,
+    config: Config,
+    lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
+) -> anyhow::Result<()> {
     let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
     let on_fatal: FatalHook = Arc::new(move |reason: String| {
         end_for_sure(reason.clone());
@@ -67,8 +90,22 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
     let registry = Registry::new();
     let (client_tls, transport) = open_tls(&config, &registry)?;
 
+    let mut limits = Limits {
+        user_requests_per_s: config.user_rate_limit,
+        user_requests_burst: config.user_rate_burst,
+        file_bytes_max: config.file_bytes_max,
+        file_quota_bytes: config.file_quota,
+        ..Limits::default()
+    };
+    // Before the stores, which size their own use of descriptors by the limit.
+    descriptors::fit(&mut limits);
+
     let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
+    if let Some(refusal) = NodeDir::refusal_in(&config.data_dir).context("failed to read the file REFUSED")? {
+        bail!(refusal);
+    }
     let metrics = Metrics::new(&registry).context("failed to set up metrics")?;
+    settings_metrics::register(&config, &registry).context("failed to set up the metrics of settings")?;
     let state = StateOptions {
         block_cache_bytes: usize::try_from(config.block_cache_bytes).context("block-cache-bytes")?,
         ..StateOptions::default()
@@ -132,7 +169,15 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
     }
     let parts_fatal = parts.on_fatal.clone();
     let stop_peers = CancellationToken::new();
-    let core = start(&config, peer_listener, parts, stop_peers.clone()).await?;
+    let core = start_in(
+        Some(node_dir.clone()),
+        joining,
+        &config,
+        peer_listener,
+        parts,
+        stop_peers.clone(),
+    )
+    .await?;
     Files::start(&core, file_dir, &registry, &metrics).context("failed to set up the metrics of files")?;
     let _hang_watch = HangWatch::start(log.clone(), parts_fatal)?;
     let _search = crate::search::start(&config, &core, &node_dir, &registry, &metrics)?;
@@ -143,22 +188,16 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
         lines_dropped: Box::new(lines_dropped),
         audit: audit.as_ref().map(Output::stalled),
         backups: Shown::new(&registry)?,
+        peers: PeerGauges::new(&registry).context("failed to set up the metrics of peers")?,
     };
     let audit = Audit::start(core.clone(), audit);
     tokio::spawn(gauges.keep_current(metrics));
     let stop_http = CancellationToken::new();
     let api = ApiConfig {
         registry,
-        limits: Limits {
-            user_requests_per_s: config.user_rate_limit,
-            user_requests_burst: config.user_rate_burst,
-            file_bytes_max: config.file_bytes_max,
-            file_quota_bytes: config.file_quota,
-            ..Limits::default()
-        },
+        limits,
         accounts: config.accounts.clone(),
     };
-    descriptors::make_room(api.limits.connections_max);
     let drain_timeout = api.limits.shutdown_grace + DRAIN_MARGIN;
     let stopped = stop_http.clone().cancelled_owned();
     let mut http = match client_tls {
@@ -193,6 +232,7 @@ pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync +
     let shut_down = async {
         audit.finish().await;
         shut_down(&core, &stop_http, &stop_peers, http, drain_timeout).await;
+        peer_notes::store(&core, node_dir.clone()).await;
     };
     tokio::select! {
         () = shut_down => {}
@@ -340,6 +380,7 @@ struct Gauges {
     lines_dropped: Box<dyn Fn() -> u64 + Send + Sync>,
     audit: Option<Stalled>,
     backups: Shown,
+    peers: PeerGauges,
 }
 
 impl Gauges {
@@ -375,7 +416,9 @@ impl Gauges {
             lines_dropped,
             audit,
             backups,
+            peers,
         } = self;
+        peers.update(core);
         let gauge = |value: u64| i64::try_from(value).unwrap_or(i64::MAX);
         {
             let raft = core.raft.metrics();

@@ -9,6 +9,7 @@ use prometheus::IntCounter;
 use quorate_state_machine::RunId;
 use quorate_storage::FatalHook;
 use quorate_storage::log::LogStore;
+use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::StateStore;
 use tokio_util::sync::CancellationToken;
 
@@ -16,17 +17,19 @@ use crate::backups::Backups;
 use crate::bootstrap::{bootstrap, wiped_message};
 use crate::changes::Changes;
 use crate::clock::{Clock, Wall};
+use crate::cluster_time::ClusterTime;
 use crate::compaction::Compaction;
 use crate::config::{Config, InitialMember};
 use crate::disk::{DiskGuard, FreeBytes, OldestUnsynced};
 use crate::duties::Duties;
 use crate::failover::Failover;
 use crate::following::removed_message;
-use crate::join::join;
+use crate::join::{Joining, join_as};
 use crate::leadership::LeaderContact;
 use crate::log_store::{RaftLog, sync_upto};
 use crate::metrics::Metrics;
 use crate::node::{NodeCore, Raft};
+use crate::peer_notes;
 use crate::peers::network::Network;
 use crate::peers::pool::Hooks;
 use crate::peers::transport::{BoxListener, SharedTransport};
@@ -34,6 +37,7 @@ use crate::peers::{PeerBook, Pool, server};
 use crate::proposer::Proposer;
 use crate::raft_config::raft_config;
 use crate::read_index::{ROUND_ROUND_TRIPS, ROUND_TIMEOUT, ReadIndex, Round};
+use crate::reports::Reports;
 use crate::round_trips::RoundTrips;
 use crate::snapshots::Snapshots;
 use crate::state_machine::Machine;
@@ -68,6 +72,18 @@ pub struct Parts<L, S> {
 /// Starts the Raft core, the proposer, the reads and the peers' server, and takes this node's part in
 /// the first start of a cluster. `stop_peers` ends the peers' server.
 pub async fn start<L: LogStore, S: StateStore>(
+    config: &Config,
+    peer_listener: BoxListener,
+    parts: Parts<L, S>,
+    stop_peers: CancellationToken,
+) -> anyhow::Result<Arc<NodeCore<S>>> {
+    start_in(None, Joining::Added, config, peer_listener, parts, stop_peers).await
+}
+
+/// As [`start`]. With a data directory the node also stores a refusal, and its notes on peers.
+pub(crate) async fn start_in<L: LogStore, S: StateStore>(
+    dir: Option<Arc<NodeDir>>,
+    joining: Joining,
     config: &Config,
     peer_listener: BoxListener,
     parts: Parts<L, S>,
@@ -112,6 +128,9 @@ pub async fn start<L: LogStore, S: StateStore>(
     let next_expiry = machine.next_expiry();
     let (removed, hashes) = (machine.removed(), machine.hashes());
     let tail = log.state().last;
+    let (own_log, own_applied) = (log.clone(), applied.clone());
+    book.confirmations
+        .set_own(move || (own_log.state(), own_applied.borrow().log_id));
     let raft = Raft::new(
         config.id,
         raft_config(config)?,
@@ -122,6 +141,11 @@ pub async fn start<L: LogStore, S: StateStore>(
     .await
     .context("failed to start the Raft core")?;
     hashes.open();
+    let time = Arc::new(ClusterTime::new(wall));
+    let wall: Wall = {
+        let time = time.clone();
+        Arc::new(move || time.now_ms())
+    };
     let clock = Clock::new(wall.clone());
     let proposer = Proposer::start(
         raft.clone(),
@@ -156,6 +180,8 @@ pub async fn start<L: LogStore, S: StateStore>(
             backups: Backups::default(),
             files: OnceLock::new(),
             wall,
+            time,
+            reports: Reports::default(),
             search: std::sync::OnceLock::new(),
             verifying: tokio::sync::Mutex::default(),
             disk: DiskGuard::default(),
@@ -177,7 +203,11 @@ pub async fn start<L: LogStore, S: StateStore>(
         .await;
     let membership = membership.context("failed to ask the Raft core")?;
     core.book.set_members(membership.membership());
+    if let Some(dir) = &dir {
+        peer_notes::restore(&core, dir);
+    }
     let duties = Duties {
+        dir,
         own: own.clone(),
         log,
         snapshots,
@@ -196,12 +226,14 @@ pub async fn start<L: LogStore, S: StateStore>(
     let (starting, initial, endpoints) = (core.clone(), config.initial_cluster.clone(), config.join.clone());
     let tls = config.tls.clone();
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
+    let book = core.book.clone();
     tokio::spawn(async move {
         let started = match endpoints.is_empty() {
             true => bootstrap(starting, &initial).await,
-            false => join(starting, own, &endpoints, token, &tls, on_cluster_id).await,
+            false => join_as(joining, starting, own, &endpoints, token, &tls, on_cluster_id).await,
         };
-        if let Err(error) = started {
+        // A refusal stops the Raft core, and gives the better reason.
+        if let (Err(error), Ok(())) = (started, book.confirmations.check()) {
             on_fatal(format!("{error:#}"));
         }
     });

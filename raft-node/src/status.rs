@@ -11,11 +11,11 @@ use tokio::time::Instant;
 use crate::node::{NOT_RECOVERED, NodeCore};
 use crate::peers::admin::Change;
 use crate::peers::frame::{NodeState, StatusAnswer};
+use crate::peers::resolver;
+use crate::reports::LAG_ENTRIES_MAX;
 
 /// How long `/v1/cluster` waits for a node before it calls it unreachable.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
-/// A node that is further behind what it knows to be committed is not ready.
-const READY_LAG_ENTRIES: u64 = 1024;
 
 impl<S: StateStore> NodeCore<S> {
     pub fn raft_state(&self) -> NodeState {
@@ -65,10 +65,26 @@ impl<S: StateStore> NodeCore<S> {
             return Err(NOT_RECOVERED.to_owned());
         }
         let applied = now.index();
-        if applied + READY_LAG_ENTRIES < committed {
+        if applied + LAG_ENTRIES_MAX < committed {
             return Err(format!("it has applied {applied} of {committed} committed entries"));
         }
-        Ok(())
+        self.reports.behind(now.log_id).map_or(Ok(()), Err)
+    }
+
+    /// Why this member is not current, as far as it has said so.
+    pub(crate) fn node_problem(&self, id: u64) -> Option<String> {
+        let applied = self.applied.borrow().log_id;
+        match id == self.book.id {
+            true => self.reports.behind(applied),
+            false => self.reports.problem(id),
+        }
+    }
+
+    /// The peer addresses of members whose last look-up failed, each with the cause.
+    pub(crate) fn unresolved_names(&self) -> Vec<(String, String)> {
+        let names = self.book.members().into_values().map(|member| member.peer_addr);
+        let failed = names.filter_map(|name| resolver::SYSTEM.error(&name).map(|error| (name, error)));
+        failed.collect()
     }
 
     pub(crate) async fn cluster_status(&self, deadline: Instant) -> ClusterStatus {
@@ -76,7 +92,7 @@ impl<S: StateStore> NodeCore<S> {
         let voters: Vec<u64> = membership.voter_ids().collect();
         let members = self.book.members();
         let within = deadline.saturating_duration_since(Instant::now()).min(STATUS_TIMEOUT);
-        let mut answers = self.ask_members_within(within).await;
+        let (mut answers, ()) = tokio::join!(self.ask_members_within(within), self.collect_reports(within));
         let leader = self.live_leader();
         let changes = answers
             .values()
@@ -109,10 +125,10 @@ impl<S: StateStore> NodeCore<S> {
                 }
             })
             .collect();
-        let reachable = nodes
-            .iter()
-            .filter(|node| node.voter && node.state != RaftState::Unreachable)
-            .count();
+        let is_current = |node: &ClusterNode| {
+            node.state != RaftState::Unreachable && node.lag <= LAG_ENTRIES_MAX && self.node_problem(node.id).is_none()
+        };
+        let current = nodes.iter().filter(|node| node.voter && is_current(node)).count();
         let majority = voters.len() / 2 + 1;
         let term = self.raft.metrics().borrow_watched().current_term;
         ClusterStatus {
@@ -121,7 +137,7 @@ impl<S: StateStore> NodeCore<S> {
             nodes,
             leader,
             term,
-            failures_tolerated: reachable.saturating_sub(majority) as u64,
+            failures_tolerated: current.saturating_sub(majority) as u64,
             changes: changes.into_iter().map(Change::into_api).collect(),
         }
     }

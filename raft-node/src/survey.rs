@@ -26,8 +26,12 @@ const ASK_ROUND_TRIPS: u32 = 6;
 
 impl<S: StateStore> NodeCore<S> {
     pub(crate) async fn ask_members(&self) -> Survey {
-        let within = ASK_TIMEOUT.max(self.round_trips.expected() * ASK_ROUND_TRIPS);
-        self.ask_members_within(within).await
+        self.ask_members_within(self.ask_timeout()).await
+    }
+
+    /// How long a regular question waits for a member.
+    pub(crate) fn ask_timeout(&self) -> Duration {
+        ASK_TIMEOUT.max(self.round_trips.expected() * ASK_ROUND_TRIPS)
     }
 
     /// Asks all members at once, this node included.

@@ -3,6 +3,8 @@
 //! ```text
 //! IDENTITY     node id, random store id, cluster id once known; never changes afterwards
 //! LOCK         held as long as a process uses the directory
+//! PEERS        what the node remembers of its peers; it can do without
+//! REFUSED      only if the node must never start again: why
 //! log/         the Raft log; log.mark beside it
 //! state/       the applied state (RocksDB)
 //! files/       the contents of users' files
@@ -14,6 +16,7 @@
 //! The store id tells a disk that was wiped or swapped from the one that voted before: peers learn
 //! it and refuse another one under the same node id.
 
+mod notes;
 mod seed;
 
 use std::fs::{self, File, TryLockError};

@@ -39,6 +39,11 @@ pub(crate) fn load(path: &Path) -> io::Result<Option<Lines>> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
+    read(path)
+}
+
+/// As [`load`], but it changes nothing.
+pub(crate) fn read(path: &Path) -> io::Result<Option<Lines>> {
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         read => read?,

@@ -41,6 +41,14 @@ impl Disk {
         }
     }
 
+    /// What was synced on the disk of a node that has crashed.
+    pub(crate) fn copy(&self) -> Self {
+        Self {
+            log: self.log.crash(),
+            state: self.state.crash(),
+        }
+    }
+
     /// The checks that a process makes before it starts (see `quorate_storage::check_agreement`).
     pub(crate) fn check(&self, dir: &NodeDir) -> Result<(), String> {
         let applied = self.state.applied().map_err(|error| error.to_string())?.last;

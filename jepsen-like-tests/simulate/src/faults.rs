@@ -60,6 +60,10 @@ pub(crate) enum Fault {
         node: u64,
         by_ms: i64,
     },
+    /// The node's disk is copied, and the copy may be put back later.
+    CopyDisk {
+        node: u64,
+    },
     Snapshot {
         node: u64,
     },
@@ -88,6 +92,7 @@ impl Fault {
             Self::SlowDisk { .. } => "slow disk",
             Self::SlowNetwork { .. } => "slow network",
             Self::ClockJump { .. } => "clock jump",
+            Self::CopyDisk { .. } => "disk copied",
             Self::Snapshot { .. } => "snapshot",
             Self::Transfer => "transfer",
             Self::AddNode => "node added",
@@ -163,7 +168,8 @@ fn draw_fault(dice: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
             node,
             by_ms: dice.random_range(JUMP_MS),
         },
-        68..84 => Fault::Snapshot { node },
+        68..73 if situation.running.contains(&node) => Fault::CopyDisk { node },
+        73..84 => Fault::Snapshot { node },
         84..88 => Fault::Transfer,
         88..92 if situation.may_change && members.len() < MEMBERS_MAX => Fault::AddNode,
         92..96 if situation.may_change && members.len() > MEMBERS_MIN => Fault::RemoveNode { node },

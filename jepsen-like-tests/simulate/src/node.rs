@@ -66,6 +66,8 @@ pub(crate) struct Node {
     runs: AtomicU64,
     /// All of them held for a look or a change, never across an await.
     disk: Mutex<Disk>,
+    /// An older copy of the disk, on which the next process starts instead.
+    copy: Mutex<Option<Disk>>,
     core: Mutex<Option<Core>>,
     orders: Mutex<Option<mpsc::UnboundedSender<Order>>>,
     /// Why the process has ended by itself.
@@ -93,6 +95,7 @@ impl Node {
             identity: Arc::default(),
             runs: AtomicU64::new(0),
             disk: Mutex::new(Disk::empty()),
+            copy: Mutex::new(None),
             core: Mutex::new(None),
             orders: Mutex::new(None),
             ended: Arc::default(),
@@ -123,6 +126,11 @@ impl Node {
         }
     }
 
+    /// The next process runs on this disk. It has no clients, and the invariants do not see it.
+    pub(crate) fn start_next_on(&self, copy: Disk) {
+        *lock(&self.copy) = Some(copy);
+    }
+
     /// Why its process has ended by itself; asked once.
     pub(crate) fn take_ended(&self) -> Option<String> {
         lock(&self.ended).take()
@@ -139,17 +147,22 @@ impl Node {
         let run = self.runs.fetch_add(1, Ordering::Relaxed);
         let mut dice = ChaCha8Rng::seed_from_u64(self.seed ^ (self.id << 32) ^ (run << 40));
         let dir = NodeDir::open(&self.dir, self.id)?;
-        let disk = {
+        let copy = lock(&self.copy).take();
+        let is_on_copy = copy.is_some();
+        let disk = copy.unwrap_or_else(|| {
             let mut disk = lock(&self.disk);
             if run > 0 {
                 *disk = disk.after_crash(&mut dice);
             }
             disk.clone()
-        };
+        });
         disk.check(&dir)?;
         let syncing = keep_syncing(disk.log.clone(), self.speed.clone(), ChaCha8Rng::from_rng(&mut dice));
         tokio::spawn(syncing);
         let core = self.start(&dir, &disk, run).await?;
+        if is_on_copy {
+            return std::future::pending().await;
+        }
         *lock(&self.core) = Some(core.clone());
         let (orders, mut given) = mpsc::unbounded_channel();
         *lock(&self.orders) = Some(orders);

@@ -1,5 +1,7 @@
 //! A simulated cluster from its first start to its judgement.
 
+mod rollback;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -20,7 +22,7 @@ use tempfile::TempDir;
 use turmoil::Sim;
 
 use crate::clients::{ROOMS, STREAM_ROOM, Stage, whole_room};
-use crate::disk::SYNC_MS_MAX;
+use crate::disk::{Disk, SYNC_MS_MAX};
 use crate::faults::{Cut, Drawn, Fault, LATENCY_MS_MAX, Situation, draw, link};
 use crate::invariants::{Seen, Watch};
 use crate::node::{Node, Order, host, member, round_trip_ms};
@@ -107,6 +109,10 @@ enum Due {
         other: Vec<u64>,
     },
     AskForWanted,
+    PutBack {
+        node: u64,
+        copy: Disk,
+    },
     /// Unless it was made slower anew: with the number of the fault.
     HealDisk {
         node: u64,
@@ -137,6 +143,8 @@ struct World {
     gone: BTreeSet<u64>,
     /// A node that is to be added, and whose place it takes.
     wanted: Option<(u64, Option<u64>)>,
+    /// A node that runs on an older copy of its disk, and when it must have ended. No fault begins meanwhile.
+    on_copy: Option<(u64, Duration)>,
     broken: BTreeMap<(u64, u64), Cut>,
     due: BTreeMap<(Duration, u64), Due>,
     /// The last fault of each kind, by its number, so that an earlier one does not end it.
@@ -192,6 +200,7 @@ impl World {
             running: BTreeSet::new(),
             gone: BTreeSet::new(),
             wanted: None,
+            on_copy: None,
             broken: BTreeMap::new(),
             due: BTreeMap::new(),
             slow_disks: BTreeMap::new(),
@@ -232,7 +241,7 @@ impl World {
         let mut next_fault = BEGIN;
         while self.sim.elapsed() < end {
             self.step()?;
-            if self.sim.elapsed() >= next_fault {
+            if self.sim.elapsed() >= next_fault && self.on_copy.is_none() {
                 next_fault = self.sim.elapsed() + self.break_something();
             }
         }
@@ -276,6 +285,7 @@ impl World {
             let due = self.due.remove(&(time, number)).expect("it was just there");
             self.end(due);
         }
+        self.await_refusal()?;
         self.bury_the_ended()?;
         let of_cluster = self.nodes.values().map(|node| &**node);
         let seen = match self.watch.look(of_cluster) {
@@ -410,6 +420,7 @@ impl World {
                 self.later(lasts, Due::HealNetwork { fault });
             }
             Fault::ClockJump { node, by_ms } => self.nodes[&node].wall.jump(by_ms),
+            Fault::CopyDisk { node } => self.copy_disk(node),
             Fault::Snapshot { node } => self.nodes[&node].order(Order::Snapshot),
             Fault::Transfer => {
                 if let Some(leader) = self.leader() {
@@ -483,6 +494,7 @@ impl World {
                     self.broken.remove(&link(a, b));
                 }
             }
+            Due::PutBack { node, copy } => self.put_back(node, copy),
             Due::AskForWanted => self.ask_for_wanted(),
             Due::HealDisk { node, fault } => {
                 if self.slow_disks.get(&node) == Some(&fault) {
@@ -542,6 +554,7 @@ impl World {
 
     /// Steps until all members have applied the same and nobody waits, then stops the clients and does it again.
     fn converge(&mut self) -> Result<(), Violation> {
+        self.until("no node runs on an older copy", |world| world.on_copy.is_none())?;
         self.until("somebody leads", |world| world.leader().is_some())?;
         let before = self.stage.writes();
         self.until("writes are answered", |world| {

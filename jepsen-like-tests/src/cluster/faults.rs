@@ -43,6 +43,17 @@ impl Cluster {
         }
     }
 
+    /// Whether the nodes know each other by names, whose server can be broken.
+    pub fn has_named_peers(&self) -> Result<(), Why> {
+        let named = self.names.as_ref().map(drop);
+        named.ok_or_else(|| "the nodes know each other by address".to_owned())
+    }
+
+    /// From now on the name server of all nodes answers so.
+    pub fn set_name_server(&self, server: super::NameServer) -> Result<()> {
+        self.names.as_ref().context("the nodes have no names")?.set(server)
+    }
+
     /// Whether the nodes' syncs can be made to fail.
     pub fn has_failing_syncs(&self) -> Result<(), Why> {
         match (self.levers, has_failing_syncs()) {

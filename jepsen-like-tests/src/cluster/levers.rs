@@ -61,9 +61,9 @@ impl Levers {
         Ok(levers)
     }
 
-    /// A command that replaces itself by the process.
-    pub(super) fn wrapper(&self) -> Vec<String> {
-        let mut libraries = Vec::new();
+    /// A command that replaces itself by the process, which also loads `other_library`.
+    pub(super) fn wrapper(&self, other_library: Option<&str>) -> Vec<String> {
+        let mut libraries = Vec::from_iter(other_library);
         let mut words = vec!["env".to_owned()];
         if let Some(orders) = &self.orders {
             libraries.extend(FAILING);
@@ -138,7 +138,7 @@ mod tests {
             "sh".into(),
             folder.path().display().to_string(),
         ];
-        let process = Process::new("/bin/sh".into(), args, log).inside(levers.wrapper());
+        let process = Process::new("/bin/sh".into(), args, log).inside(levers.wrapper(None));
         (folder, levers, process)
     }
 

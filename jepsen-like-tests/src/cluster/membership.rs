@@ -91,7 +91,7 @@ impl Cluster {
         let slot = self.slot_of(newcomer);
         let mut args = vec!["--join".to_owned(), urls];
         self.link(newcomer.id, slot).await?;
-        args.extend(["--advertise-peer-addr".to_owned(), self.peer_address(slot).to_string()]);
+        args.extend(["--advertise-peer-addr".to_owned(), self.peer_address(slot)]);
         args.extend(newcomer.args.iter().cloned());
         self.make_node(newcomer.id, slot, &args)
     }
@@ -130,7 +130,7 @@ impl Cluster {
         let mut body = json!({
             "id": newcomer.id,
             "client_url": self.url_at(client),
-            "peer_addr": peer.to_string(),
+            "peer_addr": peer,
         });
         if let Some(old) = replaces {
             body["replaces"] = json!(old);

@@ -8,6 +8,7 @@ mod binary;
 mod certificates;
 mod clocks;
 mod command;
+mod copies;
 mod diallers;
 mod disks;
 mod faults;
@@ -16,6 +17,7 @@ pub mod isolation;
 mod levers;
 mod loop_disk;
 mod membership;
+mod names;
 mod namespaces;
 mod network;
 mod panics;
@@ -37,6 +39,7 @@ use tempfile::TempDir;
 pub use self::binary::find as built_binary;
 use self::certificates::Certificates;
 pub use self::clocks::WrongClock;
+use self::copies::copy_folder;
 use self::diallers::Diallers;
 pub use self::disks::SmallDisks;
 pub use self::flow::Weather;
@@ -46,6 +49,8 @@ pub use self::levers::Syncs;
 use self::loop_disk::LoopDisk;
 pub(crate) use self::membership::is_under_way;
 pub use self::membership::{JOIN_TIMEOUT, Newcomer, node_of};
+pub use self::names::NameServer;
+use self::names::Names;
 use self::namespaces::Namespaces;
 pub use self::network::Network;
 pub use self::process::Process;
@@ -82,6 +87,7 @@ pub struct Options {
     clocks: BTreeMap<u64, WrongClock>,
     isolation: Option<Isolation>,
     levers: bool,
+    named_peers: bool,
     binary: Option<PathBuf>,
     data: Option<PathBuf>,
     tls: bool,
@@ -116,6 +122,13 @@ impl Options {
     /// Every node's directory lies on a disk of its own of this size, that of the same number.
     pub fn small_disks(mut self, disks: SmallDisks) -> Self {
         self.disks = Some(disks);
+        self
+    }
+
+    /// The nodes know each other by name, so that [`Cluster::set_name_server`] can break that. With TLS they do not:
+    /// their certificates have only addresses.
+    pub fn named_peers(mut self) -> Self {
+        self.named_peers = true;
         self
     }
 
@@ -220,6 +233,7 @@ impl Options {
             }
             false => None,
         };
+        let names = (self.named_peers && !self.tls).then(|| Names::install(folder.path()));
         let authority = certificates.as_ref().map(Certificates::authority);
         let cluster = Cluster {
             roster: RwLock::default(),
@@ -237,6 +251,7 @@ impl Options {
             disks: self.disks,
             clocks: self.clocks,
             levers: self.levers,
+            names: names.transpose()?,
             book: Book::default(),
             test: std::thread::current().id(),
         };
@@ -332,6 +347,8 @@ pub struct Cluster {
     disks: Option<SmallDisks>,
     clocks: BTreeMap<u64, WrongClock>,
     levers: bool,
+    /// None: the nodes know each other by address.
+    names: Option<Names>,
     /// What is broken, for those who break things at the same time.
     pub(crate) book: Book,
     /// The thread that started it: that of the test.
@@ -349,6 +366,7 @@ impl Cluster {
             clocks: BTreeMap::new(),
             isolation: None,
             levers: false,
+            named_peers: false,
             binary: None,
             data: None,
             tls: false,
@@ -404,8 +422,14 @@ impl Cluster {
             true => Some(Levers::installed(self.folder.path(), id)?),
             false => None,
         };
+        let name_library = self.names.as_ref().map(|names| names.library.display().to_string());
         if let Some(levers) = &levers {
-            process = process.inside(levers.wrapper());
+            process = process.inside(levers.wrapper(name_library.as_deref()));
+        } else if let Some(library) = &name_library {
+            process = process.inside(vec!["env".to_owned(), format!("LD_PRELOAD={library}")]);
+        }
+        if let Some(names) = &self.names {
+            process = process.inside(vec!["env".to_owned(), names.variable()]);
         }
         if let Some(clock) = self.clocks.get(&id) {
             process = process.inside(clock.wrapper());
@@ -428,10 +452,14 @@ impl Cluster {
     }
 
     /// Where the other nodes find one with the addresses of `slot`.
-    fn peer_address(&self, slot: u64) -> SocketAddr {
-        match &self.network {
+    fn peer_address(&self, slot: u64) -> String {
+        let address = match &self.network {
             Some(_) => self.block.front(slot),
             None => self.block.peer(slot),
+        };
+        match self.names {
+            Some(_) => Names::name_of(address),
+            None => address.to_string(),
         }
     }
 
@@ -729,19 +757,6 @@ impl Cluster {
 
 fn receiver_address(namespaces: Option<&Namespaces>) -> IpAddr {
     namespaces.map_or(Ipv4Addr::LOCALHOST.into(), Namespaces::outside)
-}
-
-fn copy_folder(from: &Path, to: &Path) -> Result<()> {
-    std::fs::create_dir_all(to)?;
-    for entry in std::fs::read_dir(from).with_context(|| format!("failed to read {}", from.display()))? {
-        let from = entry?.path();
-        let to = to.join(from.file_name().context("an entry of a folder has a name")?);
-        match from.is_dir() {
-            true => copy_folder(&from, &to)?,
-            false => std::fs::copy(&from, &to).map(drop)?,
-        }
-    }
-    Ok(())
 }
 
 impl Drop for Cluster {

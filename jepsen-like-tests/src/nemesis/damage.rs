@@ -69,7 +69,7 @@ impl Fault for Truncate {
     }
 }
 
-fn replaceable(cluster: &Cluster) -> Result<(), String> {
+pub(super) fn replaceable(cluster: &Cluster) -> Result<(), String> {
     match cluster.ids().len() >= 3 {
         true => Ok(()),
         false => Err("without a third node a damaged one cannot be replaced".to_owned()),
@@ -117,7 +117,7 @@ async fn begin(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, damage: Damage) ->
 }
 
 /// Judges what the node made of the damage, and puts another one in its place.
-async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -> Result<()> {
+pub(super) async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -> Result<()> {
     let id = claim.ids()[0];
     // Written down before anything else can fail.
     if let Some(wrong) = shows_wrong_state(&cluster, id).await {

@@ -7,7 +7,7 @@ use anyhow::{Result, bail, ensure};
 
 use super::book::{Book, Claim};
 use super::wish::Wish;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, NameServer};
 use crate::wait::Patience;
 
 /// After its disk works again a node that is going to end has ended within this time, and one that is cut off
@@ -30,6 +30,9 @@ const PROMISED: [&str; 1] = ["the disk hangs, and nobody has taken leadership ov
 pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
     look_for_ends(cluster);
     cluster.mend_network()?;
+    if cluster.has_named_peers().is_ok() {
+        cluster.set_name_server(NameServer::After(Duration::ZERO))?;
+    }
     for id in cluster.ids() {
         if cluster.is_isolated().is_ok() {
             cluster.thaw_disk(id)?;

@@ -20,6 +20,8 @@ mod pause;
 mod pick;
 mod power;
 mod requests;
+mod rollback;
+mod slow_names;
 mod wish;
 
 use std::sync::Arc;
@@ -101,8 +103,10 @@ pub fn all() -> Vec<Box<dyn Fault>> {
         Box::new(hung_disk::HungDisk),
         Box::new(disk_full::DiskFull),
         Box::new(clock_jump::ClockJump),
+        Box::new(slow_names::SlowNames),
         Box::new(damage::BitFlip),
         Box::new(damage::Truncate),
+        Box::new(rollback::Rollback),
         Box::new(membership::Membership),
         Box::new(requests::Snapshot),
         Box::new(requests::Transfer),

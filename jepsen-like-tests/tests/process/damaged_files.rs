@@ -320,7 +320,8 @@ fn kinds(dir: &Path) -> BTreeMap<String, PathBuf> {
             let path = entry.unwrap().path();
             let within = path.strip_prefix(dir).unwrap().to_str().unwrap();
             // What is below tmp/ is thrown away at each start. Damage to the search index has a test of its own.
-            if within == "tmp" || within == "search" {
+            // A node does without its notes on peers, and has none in its first seconds.
+            if within == "tmp" || within == "search" || within.starts_with("PEERS") {
                 continue;
             }
             if path.is_dir() {

@@ -21,12 +21,14 @@ const LASTS_MAX: Duration = Duration::from_millis(1500);
 const POSSIBLE_WITHIN: Duration = Duration::from_secs(90);
 const SEED: u64 = 5;
 /// Kinds that need nothing of the machine: these are never skipped.
-const NEED_NOTHING: [&str; 8] = [
+const NEED_NOTHING: [&str; 10] = [
     "kill",
     "kill-all",
     "pause",
     "bit-flip",
     "truncate",
+    "rollback",
+    "slow-names",
     "membership",
     "snapshot",
     "transfer",
@@ -39,7 +41,7 @@ const AT_ONCE: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_fault_that_loopback_permits_is_made_and_healed() {
-    let cluster = Cluster::options().nodes(3).for_faults(None);
+    let cluster = Cluster::options().nodes(3).for_faults(None).named_peers();
     one_after_the_other(Arc::new(cluster.start().await.unwrap())).await;
 }
 
@@ -51,7 +53,7 @@ fn every_fault_is_made_and_healed_on_machines_of_their_own() {
         return;
     };
     runtime().block_on(async {
-        let cluster = Cluster::options().nodes(5).for_faults(Some(isolation));
+        let cluster = Cluster::options().nodes(5).for_faults(Some(isolation)).named_peers();
         one_after_the_other(Arc::new(cluster.start().await.unwrap())).await;
     });
 }
@@ -62,7 +64,7 @@ fn faults_overlap_on_machines_of_their_own() {
         return;
     };
     runtime().block_on(async {
-        let cluster = Cluster::options().nodes(5).for_faults(Some(isolation));
+        let cluster = Cluster::options().nodes(5).for_faults(Some(isolation)).named_peers();
         overlapping(Arc::new(cluster.start().await.unwrap())).await;
     });
 }
@@ -78,8 +80,7 @@ fn permitted(cluster: &Cluster) -> Vec<Box<dyn Fault>> {
     all.retain(|fault| {
         let permitted = fault.permitted(cluster);
         match &permitted {
-            // The clusters of five have machines of their own, and are meant to get every fault.
-            Err(why) if cluster.ids().len() == 5 => println!("SKIPPED every_fault::{}: {why}", fault.kind()),
+            Err(why) if cluster.is_isolated().is_ok() => println!("SKIPPED every_fault::{}: {why}", fault.kind()),
             Err(why) => println!("left out on loopback: {}: {why}", fault.kind()),
             Ok(()) => {}
         }

@@ -182,7 +182,27 @@ async fn a_clock_that_jumps_is_seen_by_the_node_and_expires_nothing() {
     let token = taken.json().unwrap()["token"].clone();
     let leader = cluster.leader().await.unwrap();
     let before = cluster.create_room(leader, "before").await.unwrap().json().unwrap();
-    cluster.set_clock(leader, 26 * 3600).unwrap();
+    // All of them, because a leader stamps the time on which most nodes agree.
+    for id in cluster.ids() {
+        cluster.set_clock(id, 26 * 3600).unwrap();
+    }
+    eventually("the leader has heard of the other clocks", SOON, async || {
+        // Asking for the cluster makes the node ask its peers.
+        cluster.membership(leader).await?;
+        let sent = cluster.wait_writable(leader, "before").await;
+        let room = cluster
+            .expect(leader, Call::get("/v1/rooms/before/messages?limit=1"), 200)
+            .await?;
+        let sent_at = room.json()?["messages"][0]["sent_at"].clone();
+        let sent_at: jiff::Timestamp = serde_json::from_value::<String>(sent_at)?.parse()?;
+        anyhow::ensure!(
+            sent_at.as_second() - jiff::Timestamp::now().as_second() > 3600,
+            "{sent_at}"
+        );
+        sent
+    })
+    .await
+    .unwrap();
     let after = cluster.create_room(leader, "after").await.unwrap().json().unwrap();
     let [before, after] = [before, after].map(|room| {
         let at: jiff::Timestamp = room["created_at"].as_str().unwrap().parse().unwrap();

@@ -68,7 +68,7 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
     };
     let faults = async {
         more_holds(4).await;
-        // The one with the wrong clock leads for a while: it stamps every entry.
+        // The one with the wrong clock leads for a while.
         let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": 2 }));
         let transferred = async || cluster.expect(1, transfer.clone(), 200).await;
         eventually("node 2 leads", SOON, transferred).await.unwrap();

@@ -65,13 +65,17 @@ impl<S: StateStore> AppendServer<S> {
         while answers.next().await.is_some() {}
     }
 
-    /// False if it is nothing that a stream of appends may hold, or its end.
+    /// False at the end of the stream, for a frame that it may not hold, and when this node is refused.
     fn take(&mut self, request: Option<Frame<Request>>) -> bool {
         let Some(frame) = request else { return false };
         let Request::StreamAppend { session, append } = frame.body else {
             tracing::warn!("a peer sent something else than appends on their connection; it ends");
             return false;
         };
+        let confirmations = &self.core.book.confirmations;
+        if confirmations.check_history(append.vote(), append.log_ids()).is_err() {
+            return false;
+        }
         match append.into_raft() {
             Ok(_) if self.over == Some(session) => true,
             Ok(append) => {

@@ -6,6 +6,7 @@ use std::sync::{Arc, RwLock};
 
 use tokio::sync::watch;
 
+use super::confirmed::{Confirmations, Progress};
 use crate::config::InitialMember;
 use crate::types::{Member, Membership};
 
@@ -13,6 +14,7 @@ use crate::types::{Member, Membership};
 pub struct PeerBook {
     pub id: u64,
     pub store_id: u128,
+    pub(crate) confirmations: Confirmations,
     /// Held for look-ups only, never across an await.
     known: RwLock<Known>,
     /// Counts what was learned about who may be a peer, so that open connections are checked again.
@@ -53,6 +55,7 @@ impl PeerBook {
         Self {
             id,
             store_id,
+            confirmations: Confirmations::default(),
             known: RwLock::new(Known {
                 cluster_id,
                 hints: by_id(hints),
@@ -148,6 +151,18 @@ impl PeerBook {
     /// The store that the cluster knows under this id.
     pub fn known_store(&self, id: u64) -> Option<u128> {
         self.read().members.get(&id).map(|member| member.store_id)
+    }
+
+    /// The most that this member is known to have synced.
+    pub fn confirmed_by(&self, id: u64) -> Option<Progress> {
+        self.known_store(id).map(|store| self.confirmations.of(store))
+    }
+
+    /// Records that this member has confirmed this as synced.
+    pub(crate) fn confirm(&self, id: u64, progress: Progress) {
+        if let Some(store) = self.known_store(id) {
+            self.confirmations.record(store, progress);
+        }
     }
 
     /// Whether a node may be of this cluster, whatever its store: it is listed or a member, and names

@@ -20,15 +20,19 @@ use quorate_storage::transfer::{Chunk, Manifest};
 use super::admin::{AdminRefusal, AdminReply, AdminRequest, Change};
 use super::files::{FileReply, FileRequest};
 use crate::membership::{to_entry, to_record};
+use crate::reports::Report;
 use crate::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 use crate::versions::Supported;
 
 /// The versions of this protocol that this build speaks. Version 1 had no checksums, and was never released.
 /// Version 3 says in the handshake which run of the process answers, and knows `LostLeader` and `FailoverVote`.
+/// In version 4 both ends of a handshake say what the other has confirmed, and there are `Report` and `Refused`.
 pub const PROTOCOL_MIN: u32 = 2;
-pub const PROTOCOL_MAX: u32 = 3;
+pub const PROTOCOL_MAX: u32 = 4;
 /// From this version on a peer takes part in a failover.
 pub const PROTOCOL_FAILOVER: u32 = 3;
+/// From this version on a peer gives reports, and checks that it still has what it confirmed.
+pub const PROTOCOL_REPORTS: u32 = 4;
 
 const VERSION: u8 = 1;
 
@@ -41,7 +45,7 @@ pub enum Purpose {
     Append,
     /// Clients' writes on their way to the leader.
     Forward,
-    /// Asked before there is a cluster: who are you, is your store empty?
+    /// Outside Raft: to ask who a node is and whether its store is empty, and to say that this node is refused.
     Bootstrap,
     /// Whole states for nodes that need more of the log than there is.
     Snapshot,
@@ -121,6 +125,13 @@ pub enum Request {
         news: Vec<Blob>,
     },
     File(FileRequest),
+    /// See `reports`.
+    Report,
+    /// The sender must not take part any more, and ends (see `refusal`).
+    Refused {
+        node: u64,
+        reason: String,
+    },
 }
 
 #[derive(Debug, Encode, Decode)]
@@ -148,6 +159,9 @@ pub enum Reply {
     LostLeader(LostAnswer),
     Whispered,
     File(FileReply),
+    Report(Report),
+    /// To `Refused`.
+    Noted,
 }
 
 /// Whether the leader that was asked about is lost here too, and how far this node's log is. With the leader gone it
@@ -291,6 +305,16 @@ pub fn decode_frame<T: Decode<()>>(bytes: &[u8]) -> io::Result<Frame<T>> {
 }
 
 impl Append {
+    pub(crate) fn vote(&self) -> Vote {
+        self.vote
+    }
+
+    /// The entries that the append shows to be in the leader's log.
+    pub(crate) fn log_ids(&self) -> impl Iterator<Item = LogId> {
+        let entries = self.entries.iter().map(|record| record.id);
+        self.prev.into_iter().chain(self.commit).chain(entries)
+    }
+
     pub fn from_raft(request: &AppendRequest) -> Self {
         Self {
             vote: to_stored_vote(request.vote),

@@ -1,5 +1,8 @@
 //! The first frame of each side of a peer connection. Both ends check who the other is, so that a
 //! wiped disk, a swapped address or another cluster's node is refused wherever it is noticed first.
+//!
+//! From version 4 of the protocol on, the answer says what the dialler has confirmed, and the dialler sends one more frame
+//! that says the same of the other end (see [`super::confirmed`]). Nobody waits for an answer to that frame.
 
 use std::io;
 use std::time::Duration;
@@ -12,7 +15,8 @@ use tokio::time::timeout;
 use tokio_util::codec::Framed;
 
 use super::book::{PeerBook, Stranger};
-use super::frame::{PROTOCOL_FAILOVER, PROTOCOL_MAX, PROTOCOL_MIN, Purpose, decode, encode};
+use super::confirmed::{Progress, Refusal};
+use super::frame::{PROTOCOL_FAILOVER, PROTOCOL_MAX, PROTOCOL_MIN, PROTOCOL_REPORTS, Purpose, decode, encode};
 use super::framing::Framing;
 use super::tls::check_node;
 use super::transport::{BoxLink, Opened, Proof};
@@ -59,6 +63,16 @@ pub enum Welcome {
         cluster_id: Option<String>,
         empty: bool,
         run: u128,
+    },
+    /// Accepted, from version 4 on: also with what the dialler is known to have confirmed.
+    MetWithProgress {
+        protocol: u32,
+        id: u64,
+        store_id: u128,
+        cluster_id: Option<String>,
+        empty: bool,
+        run: u128,
+        confirmed: Progress,
     },
 }
 
@@ -108,6 +122,16 @@ impl From<io::Error> for HandshakeError {
     }
 }
 
+impl From<Refusal> for HandshakeError {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused {
+            reason: refusal.to_string(),
+            known_store: None,
+            removed: false,
+        }
+    }
+}
+
 /// The dialling side.
 pub async fn greet(
     opened: impl Into<Opened>,
@@ -131,11 +155,12 @@ pub async fn greet(
         to_store: book.known_store(to),
     };
     wire.send(encode(Kind::PEER_HELLO, &hello)).await?;
-    let bytes = timeout(HANDSHAKE_TIMEOUT, wire.next())
-        .await
-        .map_err(|_| HandshakeError::Silence)?
-        .ok_or(HandshakeError::Ended)??;
-    let greeted = match decode(Kind::PEER_HELLO, &bytes)? {
+    let welcome = receive(&mut wire).await?;
+    let confirmed = match welcome {
+        Welcome::MetWithProgress { confirmed, .. } => Some(confirmed),
+        _ => None,
+    };
+    let greeted = match welcome {
         Welcome::Refused {
             reason,
             known_store,
@@ -168,6 +193,15 @@ pub async fn greet(
             cluster_id,
             empty,
             run,
+        }
+        | Welcome::MetWithProgress {
+            protocol,
+            id,
+            store_id,
+            cluster_id,
+            empty,
+            run,
+            ..
         } => Greeted {
             id,
             store_id,
@@ -184,6 +218,15 @@ pub async fn greet(
         return Err(HandshakeError::OtherNode(greeted.id, to));
     }
     book.check(greeted.id, greeted.store_id, greeted.cluster_id.as_deref())?;
+    if confirmed.is_some() {
+        let of_peer = book.confirmations.of(greeted.store_id);
+        wire.send(encode(Kind::PEER_HELLO, &of_peer)).await?;
+    }
+    let checked = book.confirmations.check_progress(to, confirmed.unwrap_or_default());
+    // A refused node still needs a connection to say so.
+    if purpose != Purpose::Bootstrap {
+        checked?;
+    }
     Ok((wire, greeted))
 }
 
@@ -204,7 +247,7 @@ pub async fn welcome(
 ) -> Result<(Wire, Hello), (HandshakeError, Option<Wiped>)> {
     let Opened { link, proof } = opened.into();
     let mut wire = Framed::new(link, Framing::default());
-    let hello = receive_hello(&mut wire).await.map_err(|error| (error, None))?;
+    let hello: Hello = receive(&mut wire).await.map_err(|error| (error, None))?;
     // Nothing that it says is believed, and it is told nothing but this.
     if let Err(reason) = check_proof(&proof, hello.from) {
         let refusal = Welcome::Refused {
@@ -234,6 +277,15 @@ pub async fn welcome(
             known,
         });
     let answer = match check_hello(&hello, book) {
+        Ok(protocol) if protocol >= PROTOCOL_REPORTS => Welcome::MetWithProgress {
+            protocol,
+            id: book.id,
+            store_id: book.store_id,
+            cluster_id: book.cluster_id(),
+            empty,
+            run,
+            confirmed: book.confirmations.of(hello.from_store),
+        },
         Ok(protocol) if protocol >= PROTOCOL_FAILOVER => Welcome::Met {
             protocol,
             id: book.id,
@@ -253,8 +305,8 @@ pub async fn welcome(
             let known_store = book
                 .known_store(hello.from)
                 .filter(|known| meant && *known != hello.from_store);
-            // Believed only by a node of the same cluster, which says so.
-            let same_cluster = hello.cluster_id.is_some() && hello.cluster_id == book.cluster_id();
+            // An empty node under a removed id knows no cluster, and would else wait for ever.
+            let same_cluster = hello.cluster_id.is_none() || hello.cluster_id == book.cluster_id();
             Welcome::Refused {
                 reason,
                 known_store,
@@ -267,6 +319,12 @@ pub async fn welcome(
         .map_err(|error| (error.into(), wiped.clone()))?;
     match answer {
         Welcome::Accepted { .. } | Welcome::Met { .. } => Ok((wire, hello)),
+        Welcome::MetWithProgress { .. } => {
+            let confirmed = receive(&mut wire).await.map_err(|error| (error, None))?;
+            let checked = book.confirmations.check_progress(hello.from, confirmed);
+            checked.map_err(|refusal| (refusal.into(), None))?;
+            Ok((wire, hello))
+        }
         Welcome::Refused {
             reason,
             known_store,
@@ -295,7 +353,7 @@ fn check_proof(proof: &Proof, from: u64) -> Result<(), String> {
     }
 }
 
-async fn receive_hello(wire: &mut Wire) -> Result<Hello, HandshakeError> {
+async fn receive<T: Decode<()>>(wire: &mut Wire) -> Result<T, HandshakeError> {
     let bytes = timeout(HANDSHAKE_TIMEOUT, wire.next())
         .await
         .map_err(|_| HandshakeError::Silence)?

@@ -8,6 +8,8 @@
 //! |---|---|
 //! | [`book`] | who the peers are: addresses, store ids, cluster id |
 //! | [`handshake`] | the first frame of each side, and its checks |
+//! | [`confirmed`] | what each node has confirmed as synced, and the checks that this node still has it |
+//! | `resolver` | the last good addresses of peers' names |
 //! | [`frame`] | requests and replies, their encoding |
 //! | [`framing`] | how frames are cut out of the byte stream, and checked |
 //! | [`connection`] | a dialled connection for calls: many in flight, matched by number |
@@ -28,6 +30,7 @@ pub mod admin;
 mod append_server;
 pub mod append_stream;
 pub mod book;
+pub mod confirmed;
 pub mod connection;
 pub mod files;
 pub mod followed;
@@ -37,6 +40,7 @@ pub mod handshake;
 pub mod network;
 pub mod pool;
 pub mod refusals;
+pub(crate) mod resolver;
 pub mod server;
 pub mod snapshot;
 pub mod tls;

@@ -13,9 +13,11 @@ use openraft::raft::{
     AppendEntriesResponse, SnapshotResponse, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
     VoteRequest, VoteResponse,
 };
+use quorate_storage::log::LogId;
 use tokio::time::Instant;
 
 use super::append_stream::{APPEND_STALL, AppendLink, Broken, Exchange};
+use super::confirmed::Progress;
 use super::connection::CallError;
 use super::followed::Sent;
 use super::frame::{
@@ -24,7 +26,7 @@ use super::frame::{
 use super::pool::Pool;
 use super::snapshot::{self, SendError};
 use crate::snapshots::{Snapshot, SnapshotFiles};
-use crate::types::{AppendRequest, Member, TypeConfig, Vote, to_raft_vote, to_stored_vote};
+use crate::types::{AppendRequest, Member, TypeConfig, Vote, to_raft_vote, to_stored_log_id, to_stored_vote};
 
 #[derive(Debug, Clone)]
 pub struct Network {
@@ -132,11 +134,18 @@ impl PeerClient {
         }
     }
 
+    /// The peer has synced its vote for this node in this term, and this entry if there is one.
+    fn confirmed(&self, term: u64, entry: Option<LogId>) {
+        let leader = self.pool.book.id;
+        self.pool.book.confirm(self.target, Progress { term, leader, entry });
+    }
+
     async fn ask_vote(
         &self,
         request: Request,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
+        self.pool.may_vote().await.map_err(unreachable)?;
         match self.control(request, RPCTypes::Vote, option.hard_ttl()).await? {
             Reply::Vote(answer) => Ok(answer.into_raft()),
             other => Err(unexpected(&other)),
@@ -174,6 +183,9 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             Reply::Append(outcome) => {
                 if !matches!(outcome, AppendOutcome::HigherVote(_)) {
                     self.pool.followed.answered(self.target, sent);
+                }
+                if matches!(outcome, AppendOutcome::Success) {
+                    self.confirmed(sent.term, rpc.prev_log_id.map(to_stored_log_id));
                 }
                 Ok(outcome.into_raft())
             }
@@ -226,7 +238,11 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             }
             true => Request::Vote(VoteAsk::without_leave(&rpc)),
         };
-        self.ask_vote(request, option).await
+        let response = self.ask_vote(request, option).await?;
+        if response.vote_granted {
+            self.confirmed(rpc.vote.leader_id.term, None);
+        }
+        Ok(response)
     }
 
     async fn pre_vote(
@@ -307,6 +323,9 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Answers<'_, S> {
             Ok((outcome, sent)) => {
                 if matches!(outcome, StreamOutcome::Matching(_) | StreamOutcome::Conflict(_)) {
                     self.client.pool.followed.answered(self.client.target, sent);
+                }
+                if let StreamOutcome::Matching(entry) = outcome {
+                    self.client.confirmed(sent.term, entry);
                 }
                 Some(outcome.into_raft().map_err(unreachable))
             }

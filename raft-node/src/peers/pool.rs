@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::append_stream::AppendLink;
 use super::book::PeerBook;
+use super::confirmed::Refusal;
 use super::connection::{self, CallError, Connection, DialError};
 use super::followed::Followed;
 use super::frame::{Purpose, Reply, Request};
@@ -27,7 +28,7 @@ pub const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
 
 /// A peer that has been asked and has said nothing for so long is dialled anew: after a partition
 /// that dropped packets, TCP would wait for its next retransmission, which may be seconds away.
-const SILENCE_MAX: Duration = Duration::from_millis(1500);
+pub(crate) const SILENCE_MAX: Duration = Duration::from_millis(1500);
 
 /// What the pool asks of the node's core, and tells it.
 pub struct Hooks {
@@ -64,6 +65,9 @@ pub struct Pool {
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
     pub followed: Followed,
+    /// Cancelled when this node has asked all members for a report once. It takes no part in an election before that,
+    /// because any member may know that it has gone back in time.
+    pub(crate) first_reports: CancellationToken,
     /// Set once, at the start.
     hooks: OnceLock<Hooks>,
     /// At most one slot for each peer and purpose. Held for a look-up only, never across an await.
@@ -139,6 +143,7 @@ impl Pool {
             metrics,
             transfers: Arc::default(),
             followed: Followed::default(),
+            first_reports: CancellationToken::new(),
             hooks: OnceLock::new(),
             slots: Mutex::default(),
         })
@@ -156,6 +161,14 @@ impl Pool {
 
     pub fn is_failover(&self, term: u64) -> bool {
         self.hooks.get().is_some_and(|hooks| (hooks.is_failover)(term))
+    }
+
+    /// Waits until this node may ask for a vote or give one. An error: it never may again.
+    pub(crate) async fn may_vote(&self) -> Result<(), Refusal> {
+        if self.book.has_members() {
+            self.first_reports.cancelled().await;
+        }
+        self.book.confirmations.check()
     }
 
     /// Dials a peer anew, whatever connections there are, to see whether its process lives. `within` is for the connection

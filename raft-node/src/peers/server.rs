@@ -16,9 +16,11 @@ use tokio_util::sync::CancellationToken;
 
 use super::append_server::AppendServer;
 use super::book::{PeerBook, Stranger};
+use super::confirmed::Refusal;
 use super::files::FileReply;
 use super::frame::{AppendOutcome, Blob, Frame, Purpose, Reply, Request, VoteAnswer, decode_frame, encode_frame};
 use super::handshake::{HANDSHAKE_TIMEOUT, HandshakeError, Hello, Wiped, Wire, welcome};
+use super::pool::Pool;
 use super::refusals::Refusals;
 use super::snapshot::Receiver;
 use super::transport::{BoxLink, BoxListener};
@@ -203,7 +205,23 @@ async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
     }
 }
 
+/// An error if this node is refused, be it by what the request shows of the leader's log.
+async fn admit(pool: &Pool, request: &Request) -> Result<(), Refusal> {
+    let confirmations = &pool.book.confirmations;
+    match request {
+        Request::Append { append, .. } => confirmations.check_history(append.vote(), append.log_ids()),
+        Request::SnapshotBegin { vote, last_log_id, .. } => {
+            confirmations.check_history(*vote, last_log_id.iter().copied())
+        }
+        Request::PreVote(_) | Request::Vote(_) | Request::FailoverVote(_) => pool.may_vote().await,
+        _ => confirmations.check(),
+    }
+}
+
 async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
+    if let Err(refusal) = admit(&core.pool, &request).await {
+        return Reply::Stopped(refusal.to_string());
+    }
     match request {
         Request::Append { append, confirmed } => match append.into_raft() {
             Ok(append) => {
@@ -260,6 +278,11 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
             }))
         }
         Request::Status => Reply::Status(core.status_answer()),
+        Request::Report => Reply::Report(core.report()),
+        Request::Refused { node, reason } => {
+            core.peer_is_refused(node, reason);
+            Reply::Noted
+        }
         Request::File(request) => Reply::File(match core.own_files() {
             // Boxed, or the task of every forwarded write would be as large.
             Some(files) => Box::pin(files.answer(request)).await,
@@ -291,6 +314,9 @@ async fn serve_snapshots<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
     let replies = spawn_writer(sink);
     let mut receiver = Receiver::new(core.incoming_dir.clone(), core.pool.transfers.clone());
     while let Some(frame) = next_request(&mut stream).await {
+        if admit(&core.pool, &frame.body).await.is_err() {
+            return;
+        }
         let body = match frame.body {
             Request::SnapshotBegin {
                 vote,

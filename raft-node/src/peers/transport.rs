@@ -12,6 +12,8 @@ use quorate_api::tls::Facts;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 
+use super::resolver;
+
 /// The two ends of a connection read and write bytes in order.
 pub trait Link: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
@@ -82,7 +84,8 @@ pub struct Tcp;
 impl Transport for Tcp {
     fn connect<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxLink>> {
         Box::pin(async move {
-            let stream = TcpStream::connect(addr).await?;
+            let addresses = resolver::SYSTEM.resolve(addr).await?;
+            let stream = TcpStream::connect(addresses.as_slice()).await?;
             tune(&stream)?;
             Ok(Box::new(stream) as BoxLink)
         })

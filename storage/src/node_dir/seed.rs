@@ -204,6 +204,25 @@ impl DirAtRest {
         }))
     }
 
+    /// A node was started on it, but never became part of a cluster, and it holds no backup.
+    pub fn is_unused(&self) -> bool {
+        self.identity.cluster_id.is_none() && self.identity.seed.is_none()
+    }
+
+    /// Removes the stores and the identity of an unused directory, so that a node with any id can take it.
+    pub fn clear_unused(self) -> std::io::Result<()> {
+        assert!(self.is_unused(), "only an unused directory may be cleared");
+        match fs::remove_file(self.dir.join("log.mark")) {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+        small_file::remove_tree(&self.log_dir())?;
+        small_file::remove_tree(&self.state_dir())?;
+        // Last, because a directory with data and without an identity is refused.
+        small_file::sync_dir(&self.dir)?;
+        fs::remove_file(self.dir.join("IDENTITY"))
+    }
+
     pub fn files_dir(&self) -> PathBuf {
         self.dir.join("files")
     }

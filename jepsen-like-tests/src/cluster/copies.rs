@@ -1,0 +1,48 @@
+//! Copies of a node's data directory.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+
+use super::Cluster;
+
+impl Cluster {
+    /// Copies the directory of a node that has ended into the cluster's folder.
+    pub fn copy_data(&self, id: u64) -> Result<PathBuf> {
+        let node = self.node(id);
+        ensure!(!node.process.runs(), "node {id} still runs");
+        let copy = tempfile::tempdir_in(self.folder())?.keep();
+        copy_folder(&node.data, &copy)?;
+        Ok(copy)
+    }
+
+    /// Replaces the directory of a node that has ended by a copy.
+    pub fn put_back(&self, id: u64, copy: &Path) -> Result<()> {
+        self.wipe(id)?;
+        copy_folder(copy, self.node(id).data())
+    }
+
+    /// The index of the entry that node `id` has stored as confirmed by `peer`.
+    pub fn stored_about(&self, id: u64, peer: u64) -> Option<u64> {
+        let value = |id, file: &str, name: &str| {
+            let text = std::fs::read_to_string(self.find(id)?.data.join(file)).ok()?;
+            text.lines().find_map(|line| line.strip_prefix(name)).map(str::to_owned)
+        };
+        let store = value(peer, "IDENTITY", "store ")?;
+        let progress = value(id, "PEERS", &format!("confirmed={store} "))?;
+        progress.split('-').nth(4)?.parse().ok()
+    }
+}
+
+pub(super) fn copy_folder(from: &Path, to: &Path) -> Result<()> {
+    std::fs::create_dir_all(to)?;
+    for entry in std::fs::read_dir(from).with_context(|| format!("failed to read {}", from.display()))? {
+        let from = entry?.path();
+        let to = to.join(from.file_name().context("an entry of a folder has a name")?);
+        match from.is_dir() {
+            true => copy_folder(&from, &to)?,
+            false => std::fs::copy(&from, &to).map(drop)?,
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,60 @@
+//! Peers that are known by name, and a name server that can be slow or down. The server is `names.c`, a library that each
+//! node loads; no real name server is asked.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+
+/// How the name server answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NameServer {
+    After(Duration),
+    Down,
+}
+
+#[derive(Debug)]
+pub(super) struct Names {
+    pub(super) library: PathBuf,
+    setting: PathBuf,
+}
+
+impl Names {
+    /// Compiles the library into `folder`.
+    pub(super) fn install(folder: &Path) -> Result<Self> {
+        let (source, library) = (folder.join("names.c"), folder.join("names.so"));
+        std::fs::write(&source, include_str!("names.c"))?;
+        let mut compile = Command::new("cc");
+        compile
+            .args(["-shared", "-fPIC", "-o"])
+            .args([&library, &source])
+            .arg("-ldl");
+        let output = compile.output().context("failed to start the C compiler")?;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let setting = folder.join("names.delay");
+        Ok(Self { library, setting })
+    }
+
+    /// `NAME=VALUE` for the environment of a node that loads the library.
+    pub(super) fn variable(&self) -> String {
+        format!("QUORATE_TEST_NAME_SERVER={}", self.setting.display())
+    }
+
+    pub(super) fn name_of(address: SocketAddr) -> String {
+        let host = address.ip().to_string().replace('.', "-");
+        format!("{host}.quorate.test:{}", address.port())
+    }
+
+    pub(super) fn set(&self, server: NameServer) -> Result<()> {
+        let delay = match server {
+            NameServer::After(delay) => delay.as_millis().to_string(),
+            NameServer::Down => "-1".to_owned(),
+        };
+        // Replaced as a whole, because a node reads it at any moment.
+        let new = self.setting.with_extension("new");
+        std::fs::write(&new, delay)?;
+        Ok(std::fs::rename(new, &self.setting)?)
+    }
+}

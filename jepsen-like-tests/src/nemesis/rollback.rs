@@ -1,0 +1,118 @@
+//! A node's directory is copied, the node goes on, and then the copy is put back. The node must never be ready again, and a
+//! new node takes its place.
+//!
+//! The copy is put back only after every other node has stored that the node had more. So whatever else is broken, any
+//! node that it meets knows.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use async_trait::async_trait;
+use futures::FutureExt;
+use rand_chacha::ChaCha8Rng;
+
+use super::book::{Claim, Ends};
+use super::damage::{replace, replaceable};
+use super::heal::until_ready;
+use super::{Begun, Fault, pick};
+use crate::cluster::{Cluster, node_of};
+use crate::http::Call;
+use crate::wait::Patience;
+
+/// If other faults keep the nodes from learning more for this long, the copy is not put back.
+const KNOWN_WITHIN: Duration = Duration::from_secs(30);
+/// A node that other faults have cut off cannot learn that it is refused. It is replaced after this time all the same.
+const REFUSED_WITHIN: Duration = Duration::from_secs(10);
+const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+
+pub(super) struct Rollback;
+
+#[async_trait]
+impl Fault for Rollback {
+    fn kind(&self) -> &'static str {
+        "rollback"
+    }
+
+    fn about(&self) -> &'static str {
+        "a node's directory is put back from an older copy; later the node is replaced"
+    }
+
+    fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
+        replaceable(cluster)
+    }
+
+    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
+            return Ok(None);
+        };
+        let id = victim.id;
+        if !cluster.book.damage(id, cluster.ids().len()) {
+            return Ok(None);
+        }
+        cluster.end(&[id]).await?;
+        let copy = cluster.copy_data(id)?;
+        cluster.restart(id)?;
+        let cluster = cluster.clone();
+        Ok(Some(Begun {
+            what: victim.what,
+            nodes: vec![id],
+            lasts: pick::between(dice, 500, 2000),
+            heal: async move {
+                cluster.book.mend(put_back(cluster.clone(), claim, copy));
+                Ok(())
+            }
+            .boxed(),
+        }))
+    }
+}
+
+async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<()> {
+    let id = claim.ids()[0];
+    if all_know_more(&cluster, id).await.is_err() {
+        std::fs::remove_dir_all(copy)?;
+        cluster.book.replaced(id);
+        return until_ready(cluster, claim).await;
+    }
+    cluster.end(&[id]).await?;
+    cluster.put_back(id, &copy)?;
+    std::fs::remove_dir_all(copy)?;
+    cluster.restart(id)?;
+    let patience = Patience::new("the node is refused", REFUSED_WITHIN);
+    while cluster.node(id).process().runs() && patience.again("it runs").await.is_ok() {
+        if cluster.is_ready(id).await.is_ok() {
+            let told = format!("node {id} is ready on an older copy of its directory");
+            cluster.book.serves_damage(told);
+            break;
+        }
+    }
+    replace(cluster, claim, "an older copy".to_owned()).await
+}
+
+/// Has the node apply an entry that its copy cannot have, and waits until all other nodes have stored that.
+async fn all_know_more(cluster: &Cluster, id: u64) -> Result<()> {
+    let patience = Patience::new("all other nodes know more", KNOWN_WITHIN);
+    let applied = loop {
+        match apply_new_entry(cluster, id).await {
+            Ok(index) => break Some(index),
+            Err(error) => patience.again(error).await?,
+        }
+    };
+    let is_unaware = |other: &u64| cluster.stored_about(*other, id) < applied;
+    while let Some(other) = cluster.others(id).into_iter().find(is_unaware) {
+        patience.again(format!("node {other} has not stored it")).await?;
+    }
+    Ok(())
+}
+
+/// A comparison of the states is an entry of the log, and changes nothing that clients see. Returns its index.
+async fn apply_new_entry(cluster: &Cluster, id: u64) -> Result<u64> {
+    let compared = cluster
+        .try_send(id, Call::get("/v1/cluster/verify"), ANSWERED_WITHIN)
+        .await;
+    let compared = compared.context("no answer")?.expect_status(200)?.json()?;
+    let hash = node_of(&compared, id).and_then(|node| node.get("hash"));
+    hash.context("the node has not applied it")?;
+    compared["index"].as_u64().context("the answer has no index")
+}

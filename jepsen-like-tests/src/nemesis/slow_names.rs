@@ -1,0 +1,52 @@
+//! The name server of the peers' names is slow or down.
+
+use std::sync::Arc;
+
+use anyhow::Result;
+use async_trait::async_trait;
+use futures::FutureExt;
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use super::{Begun, Fault, pick};
+use crate::cluster::{Cluster, NameServer};
+
+pub(super) struct SlowNames;
+
+#[async_trait]
+impl Fault for SlowNames {
+    fn kind(&self) -> &'static str {
+        "slow-names"
+    }
+
+    fn about(&self) -> &'static str {
+        "the name server of the peers' names takes seconds to answer, or fails"
+    }
+
+    fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
+        cluster.has_named_peers()
+    }
+
+    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some(only) = cluster.book.only(self.kind()) else {
+            return Ok(None);
+        };
+        let server = match dice.random_bool(0.5) {
+            true => NameServer::Down,
+            false => NameServer::After(pick::between(dice, 1000, 5000)),
+        };
+        cluster.set_name_server(server)?;
+        let cluster = cluster.clone();
+        Ok(Some(Begun {
+            what: format!("{server:?}"),
+            nodes: Vec::new(),
+            lasts: pick::between(dice, 2000, 8000),
+            heal: async move {
+                let healed = cluster.set_name_server(NameServer::After(Default::default()));
+                drop(only);
+                healed
+            }
+            .boxed(),
+        }))
+    }
+}

@@ -1,0 +1,244 @@
+//! Nodes that went back in time: a directory that is put back from an older copy, and a clone.
+
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+
+use quorate_torture::cli;
+use quorate_torture::cluster::{Cluster, Newcomer, Process, built_binary, node_of};
+use quorate_torture::http::Call;
+use quorate_torture::wait::eventually;
+use quorate_torture::workload::{messages, whole_room};
+use serde_json::json;
+
+use crate::{CLUSTER_VERSION, SOON};
+
+const SENT: usize = 20;
+
+/// A cluster in which `stale` has a copy from before the last messages, and `away` was stopped before them.
+struct Scene {
+    cluster: Cluster,
+    leader: u64,
+    stale: u64,
+    away: u64,
+    copy: PathBuf,
+    /// After the last message.
+    position: String,
+}
+
+impl Scene {
+    /// Only the leader runs afterwards.
+    async fn new() -> Self {
+        let cluster = Cluster::options().start().await.unwrap();
+        cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+        cluster.create_room(1, "hall").await.unwrap();
+        for id in cluster.ids() {
+            cluster.expect(id, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+        }
+        let stale = cluster.others(cluster.leader().await.unwrap())[0];
+        cluster.kill(stale).await.unwrap();
+        let copy = cluster.copy_data(stale).unwrap();
+        cluster.restart(stale).unwrap();
+        cluster.wait_all_ready().await.unwrap();
+        let leader = cluster.others(stale)[0];
+        let away = cluster.others(stale)[1];
+        cluster.transfer(leader, Some(leader)).await.unwrap();
+        cluster.kill(away).await.unwrap();
+        let mut position = String::new();
+        for _ in 0..SENT {
+            position = cluster.wait_writable(leader, "hall").await.unwrap();
+        }
+        cluster.kill(stale).await.unwrap();
+        Self {
+            cluster,
+            leader,
+            stale,
+            away,
+            copy,
+            position,
+        }
+    }
+
+    fn start_on_copy(&self) {
+        self.cluster.put_back(self.stale, &self.copy).unwrap();
+        self.cluster.restart(self.stale).unwrap();
+    }
+
+    async fn assert_nothing_is_lost(&self) {
+        self.cluster.restart(self.away).unwrap();
+        self.cluster.wait_ready(&[self.leader, self.away]).await.unwrap();
+        let room = whole_room(&self.cluster, self.away, "hall", &self.position).await;
+        assert_eq!(room.unwrap().len(), SENT);
+    }
+}
+
+/// Waits until the process ends with an error. Returns the error, which is its only line that is not JSON.
+async fn last_words(process: &Process) -> String {
+    let status = process.wait_end(SOON).await.unwrap();
+    let log = process.log_tail(8 << 10);
+    assert_eq!(status.code(), Some(1), "{log}");
+    log.lines().rfind(|line| !line.starts_with('{')).unwrap().to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
+    let scene = Scene::new().await;
+    let Scene {
+        cluster, leader, stale, ..
+    } = &scene;
+    scene.start_on_copy();
+    let said = last_words(cluster.node(*stale).process()).await;
+    assert!(
+        said.contains("gone back in time") && said.contains("quorate node replace"),
+        "{said}"
+    );
+
+    let refused = format!("quorate_peer_refused{{peer=\"{stale}\"}}");
+    eventually("the metric shows the refusal", SOON, async || {
+        let value = cluster.metric(*leader, &refused).await?;
+        anyhow::ensure!(value == 1.0, "{value}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+
+    // No node that knows is running now.
+    cluster.kill(*leader).await.unwrap();
+    cluster.restart(*stale).unwrap();
+    assert_eq!(last_words(cluster.node(*stale).process()).await, said);
+
+    cluster.restart(*leader).unwrap();
+    scene.assert_nothing_is_lost().await;
+    cluster.replace(*stale, &Newcomer::new(4)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_was_restarted_still_knows_what_its_peer_confirmed() {
+    let scene = Scene::new().await;
+    let Scene {
+        cluster, leader, stale, ..
+    } = &scene;
+    cluster.terminate(*leader, SOON).await.unwrap();
+    scene.start_on_copy();
+    cluster.restart(*leader).unwrap();
+    let said = last_words(cluster.node(*stale).process()).await;
+    assert!(
+        said.contains(&format!("node {leader} knows that it had synced")),
+        "{said}"
+    );
+    scene.assert_nothing_is_lost().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
+    let scene = Scene::new().await;
+    let Scene {
+        cluster,
+        leader,
+        stale,
+        away,
+        ..
+    } = &scene;
+    cluster.terminate(*leader, SOON).await.unwrap();
+    scene.start_on_copy();
+    // It may have stored a note since the copy was made, or none at all.
+    let _ = std::fs::remove_file(cluster.node(*away).data().join("PEERS"));
+    cluster.restart(*away).unwrap();
+    cluster.wait_ready(&[*stale, *away]).await.unwrap();
+    // More than were lost, so that the new log is the longer one.
+    for _ in 0..2 * SENT {
+        cluster.wait_writable(*away, "hall").await.unwrap();
+    }
+
+    cluster.restart(*leader).unwrap();
+    let node = cluster.node(*leader);
+    let said = last_words(node.process()).await;
+    assert!(
+        said.contains("has lost acknowledged writes") && said.contains("quorate recover"),
+        "{said}"
+    );
+    cluster.wait_writable(*stale, "hall").await.unwrap();
+
+    // As the message says.
+    let new = cluster.folder().join("recovered");
+    let (from, into) = (node.data().to_str().unwrap(), new.to_str().unwrap());
+    let recover = cluster.bare_cli(&["recover", from, "--into", into, "--accept-data-loss"]);
+    let recovered = cli::run(recover, SOON).await.unwrap();
+    assert_eq!(recovered.code, Some(0), "{}", recovered.stderr);
+    let (_alone, url) = start_elsewhere(cluster, *leader, &new, "");
+    let room = eventually("the recovered node answers", SOON, async || {
+        let answer = cluster.http().send(&url, Call::get("/v1/rooms/hall")).await?;
+        answer.expect_status(200)?.json()
+    });
+    assert_eq!(room.await.unwrap()["last_seq"], SENT);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    let leader = cluster.leader().await.unwrap();
+    let original = cluster.others(leader)[0];
+    let members = cluster.membership(leader).await.unwrap();
+    cluster.terminate(original, SOON).await.unwrap();
+    let copy = cluster.copy_data(original).unwrap();
+    cluster.restart(original).unwrap();
+    cluster.wait_all_ready().await.unwrap();
+
+    let listed = cluster.others(original).into_iter().map(|id| {
+        let node = node_of(&members, id).unwrap();
+        let text = |field: &str| node[field].as_str().unwrap();
+        format!(",{id}={}={}", text("peer_addr"), text("client_url"))
+    });
+    let (clone, _) = start_elsewhere(&cluster, original, &copy, &listed.collect::<String>());
+    // The clone is refused at once if the cluster has written anything since the copy.
+    eventually("the clone is turned down", SOON, async || {
+        let log = clone.log_since(0);
+        let is_told = log.contains("one of the two is a clone") || log.contains("gone back in time");
+        is_told.then_some(()).ok_or(log)
+    })
+    .await
+    .unwrap();
+
+    let send = Call::post(messages("hall"), &json!({ "text": "only the original gets this" }));
+    cluster.expect(original, send, 201).await.unwrap();
+    assert!(last_words(&clone).await.contains("gone back in time"));
+    let now = cluster.membership(leader).await.unwrap();
+    assert_eq!(
+        node_of(&now, original).unwrap()["client_url"],
+        cluster.node(original).url()
+    );
+    eventually("the original counts", SOON, async || {
+        let now = cluster.membership(leader).await?;
+        anyhow::ensure!(now["failures_tolerated"] == 1, "{now}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_empty_node_under_a_removed_id_says_so_and_ends() {
+    let cluster = Cluster::options().start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    let node = cluster.node(3);
+    cluster.remove(3).await.unwrap();
+    std::fs::remove_dir_all(node.data()).unwrap();
+    node.process().start().unwrap();
+    let said = last_words(node.process()).await;
+    assert!(said.contains("node 3 was removed from the cluster"), "{said}");
+}
+
+/// Starts node `id` on this directory and on free ports. `others` is the rest of its `--initial-cluster`. Returns its URL too.
+fn start_elsewhere(cluster: &Cluster, id: u64, data: &Path, others: &str) -> (Process, String) {
+    // No other test uses this cluster's addresses.
+    let listeners = [(); 2].map(|()| TcpListener::bind((cluster.node(id).address().ip(), 0)).unwrap());
+    let [client, peer] = listeners.map(|listener| listener.local_addr().unwrap());
+    let args = format!(
+        "serve --id {id} --client-addr {client} --peer-addr {peer} --initial-cluster {id}={peer}=http://{client}{others} --data-dir"
+    );
+    let args = args.split(' ').chain(data.to_str()).map(str::to_owned).collect();
+    let process = Process::new(built_binary().unwrap(), args, cluster.folder().join("elsewhere.log"));
+    process.start().unwrap();
+    (process, format!("http://{client}"))
+}

@@ -1,0 +1,60 @@
+//! Metrics of what a node has learned from its peers: refusals, clocks and names.
+
+use prometheus::{Gauge, IntGauge, IntGaugeVec, Opts, Registry};
+use quorate_storage::state::StateStore;
+
+use crate::node::NodeCore;
+
+pub(crate) struct PeerGauges {
+    refused: IntGaugeVec,
+    clock_offset: Gauge,
+    unresolved: IntGauge,
+    /// The peers that `refused` has a label for.
+    peers: Vec<u64>,
+}
+
+impl PeerGauges {
+    pub(crate) fn new(registry: &Registry) -> prometheus::Result<Self> {
+        let refused = Opts::new(
+            "quorate_peer_refused",
+            "1 if that node went back in time or holds writes that the cluster has lost. It must be replaced.",
+        );
+        let gauges = Self {
+            refused: IntGaugeVec::new(refused, &["peer"])?,
+            clock_offset: Gauge::new(
+                "quorate_clock_offset_seconds",
+                "How far this machine's clock is ahead of the median of all nodes' clocks.",
+            )?,
+            unresolved: IntGauge::new(
+                "quorate_peer_names_unresolved",
+                "Names of peers whose last look-up failed.",
+            )?,
+            peers: Vec::new(),
+        };
+        registry.register(Box::new(gauges.refused.clone()))?;
+        registry.register(Box::new(gauges.clock_offset.clone()))?;
+        registry.register(Box::new(gauges.unresolved.clone()))?;
+        Ok(gauges)
+    }
+
+    pub(crate) fn update<S: StateStore>(&mut self, core: &NodeCore<S>) {
+        let peers: Vec<u64> = core
+            .book
+            .members()
+            .into_keys()
+            .filter(|id| *id != core.book.id)
+            .collect();
+        if peers != self.peers {
+            self.refused.reset();
+            self.peers = peers;
+        }
+        let refused = core.reports.refused();
+        for peer in &self.peers {
+            let gauge = self.refused.with_label_values(&[peer.to_string()]);
+            gauge.set(i64::from(refused.contains_key(peer)));
+        }
+        self.clock_offset.set(core.time.offset_ms() as f64 / 1000.0);
+        let unresolved = core.unresolved_names().len();
+        self.unresolved.set(i64::try_from(unresolved).unwrap_or(i64::MAX));
+    }
+}

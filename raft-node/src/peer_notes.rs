@@ -1,0 +1,127 @@
+//! What a node remembers of its peers across a restart: what each has confirmed, which are refused, and the last addresses
+//! of their names. The node can do without all of it, so a file that is lost or damaged costs only a warning.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_storage::log::LogId;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::StateStore;
+
+use crate::node::NodeCore;
+use crate::peers::confirmed::Progress;
+use crate::peers::resolver;
+use crate::tasks::run_blocking;
+
+/// A crash loses the news of at most this time.
+const STORE_EVERY: Duration = Duration::from_secs(5);
+
+type Notes = BTreeMap<String, String>;
+
+/// Must run before the node talks to any peer.
+pub(crate) fn restore<S: StateStore>(core: &NodeCore<S>, dir: &NodeDir) {
+    let notes = dir.peer_notes().unwrap_or_else(|error| {
+        tracing::warn!(%error, "failed to read the file PEERS; the node asks its peers instead");
+        Notes::new()
+    });
+    for (name, value) in &notes {
+        match name.split_once('=') {
+            Some(("confirmed", store)) => {
+                if let (Ok(store), Some(progress)) = (u128::from_str_radix(store, 16), parse_progress(value)) {
+                    core.book.confirmations.record(store, progress);
+                }
+            }
+            Some(("refused", id)) => {
+                if let Ok(id) = id.parse() {
+                    core.reports.set_refused(id, value.clone());
+                }
+            }
+            Some(("address", name)) => {
+                let addresses = value.split(' ').filter_map(|address| address.parse().ok());
+                resolver::SYSTEM.restore(name, addresses.collect());
+            }
+            _ => {}
+        }
+    }
+}
+
+/// Stores the notes whenever they have changed, until the node begins to stop.
+pub(crate) async fn keep_stored<S: StateStore>(core: Arc<NodeCore<S>>, dir: Arc<NodeDir>) {
+    let mut stored = Notes::new();
+    while tokio::time::timeout(STORE_EVERY, core.stopping.cancelled())
+        .await
+        .is_err()
+    {
+        let now = notes(&core);
+        if now != stored && write(dir.clone(), now.clone()).await {
+            stored = now;
+        }
+    }
+}
+
+/// For a node that stops.
+pub(crate) async fn store<S: StateStore>(core: &NodeCore<S>, dir: Arc<NodeDir>) {
+    write(dir, notes(core)).await;
+}
+
+/// False if it failed.
+async fn write(dir: Arc<NodeDir>, notes: Notes) -> bool {
+    let written = run_blocking(move || dir.store_peer_notes(&notes)).await;
+    written
+        .inspect_err(|error| tracing::warn!(%error, "failed to write the file PEERS"))
+        .is_ok()
+}
+
+fn notes<S: StateStore>(core: &NodeCore<S>) -> Notes {
+    let mut notes = Notes::new();
+    for (store, progress) in core.book.confirmations.all() {
+        notes.insert(format!("confirmed={store:032x}"), format_progress(progress));
+    }
+    for (id, reason) in core.reports.refused() {
+        notes.insert(format!("refused={id}"), reason);
+    }
+    for (name, addresses) in resolver::SYSTEM.known() {
+        let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
+        notes.insert(format!("address={name}"), addresses.join(" "));
+    }
+    notes
+}
+
+/// `TERM-LEADER`, and then `-TERM-LEADER-INDEX` of the entry if there is one.
+fn format_progress(Progress { term, leader, entry }: Progress) -> String {
+    let entry = entry.map(|entry| format!("-{entry}"));
+    format!("{term}-{leader}{}", entry.unwrap_or_default())
+}
+
+fn parse_progress(text: &str) -> Option<Progress> {
+    let numbers: Vec<u64> = text
+        .split('-')
+        .map(|number| number.parse().ok())
+        .collect::<Option<_>>()?;
+    let (&[term, leader], entry) = numbers.split_first_chunk()?;
+    let entry = match *entry {
+        [] => None,
+        [term, leader, index] => Some(LogId { term, leader, index }),
+        _ => return None,
+    };
+    Some(Progress { term, leader, entry })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn progress_keeps_its_stored_form() {
+        for text in ["4-2", "4-2-3-1-900"] {
+            assert_eq!(format_progress(parse_progress(text).unwrap()), text);
+        }
+        let progress = parse_progress("4-2-3-1-900").unwrap();
+        assert_eq!((progress.term, progress.leader), (4, 2));
+        assert_eq!(progress.entry.map(|id| (id.term, id.index)), Some((3, 900)));
+        for text in ["", "4", "4-2-3", "4-x"] {
+            assert_eq!(parse_progress(text), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! What each node has confirmed as synced, and the checks that this node still has what it confirmed
+//! ([ADR 23](../../../docs/adr/0023-nodes-that-went-back-in-time.md)).
+//!
+//! Peers only send their records. The node that a record is about compares it with its own log. The record is older than
+//! that comparison, so a healthy node always passes.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Mutex, MutexGuard, OnceLock};
+
+use bincode::{Decode, Encode};
+use quorate_storage::log::{LogId, LogState, Vote};
+use tokio_util::sync::CancellationToken;
+
+/// How far a node has come: its vote, and then an entry of its log. It never decreases on a healthy node, because a
+/// node removes entries only under a greater vote.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
+#[non_exhaustive]
+pub struct Progress {
+    pub term: u64,
+    pub leader: u64,
+    pub entry: Option<LogId>,
+}
+
+impl Progress {
+    /// Of a node that has applied this entry. It synced the entry first, and before that a vote for the entry's leader.
+    pub(crate) fn of_applied(entry: LogId) -> Self {
+        Self {
+            term: entry.term,
+            leader: entry.leader,
+            entry: Some(entry),
+        }
+    }
+
+    /// Of a node with this log and state. After a snapshot the state can be ahead of the log.
+    fn of_own((log, applied): OwnState) -> Self {
+        let entry = log.last.max(applied);
+        let vote = log.vote.map(|vote| (vote.term, vote.leader));
+        let (term, leader) = vote.max(entry.map(|id| (id.term, id.leader))).unwrap_or_default();
+        Self { term, leader, entry }
+    }
+}
+
+impl fmt::Display for Progress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.entry {
+            Some(entry) => write!(f, "entry {} in term {}", entry.index, self.term),
+            None => write!(f, "a vote in term {}", self.term),
+        }
+    }
+}
+
+/// Why this node must not take part in its cluster any more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error(
+        "its data has gone back in time: node {told_by} knows that it had synced {confirmed}, but it has only {found}"
+    )]
+    RolledBack {
+        told_by: u64,
+        confirmed: Progress,
+        found: Progress,
+    },
+    #[error(
+        "the cluster has lost acknowledged writes: this node has committed entry {committed}, which the leader, node {leader}, lacks"
+    )]
+    Contradicted { leader: u64, committed: LogId },
+}
+
+/// This node's log, and the last entry that it has applied.
+pub(crate) type OwnState = (LogState, Option<LogId>);
+
+#[derive(Default)]
+pub(crate) struct Confirmations {
+    /// By store id, one for each member. Held for a look-up, never across an await.
+    by_store: Mutex<BTreeMap<u128, Progress>>,
+    /// Unset while the node has no Raft log yet. Then every check passes.
+    own: OnceLock<Box<dyn Fn() -> OwnState + Send + Sync>>,
+    refusal: OnceLock<Refusal>,
+    refused: CancellationToken,
+}
+
+impl Confirmations {
+    /// Sets how the checks read this node's own log and state.
+    pub(crate) fn set_own(&self, own: impl Fn() -> OwnState + Send + Sync + 'static) {
+        let was_set = self.own.set(Box::new(own)).is_err();
+        assert!(!was_set, "the confirmations belong to one node");
+    }
+
+    /// Records that the node with this store has confirmed this as synced.
+    pub(crate) fn record(&self, store: u128, progress: Progress) {
+        let mut by_store = self.by_store();
+        let known = by_store.entry(store).or_default();
+        *known = progress.max(*known);
+    }
+
+    pub(crate) fn of(&self, store: u128) -> Progress {
+        self.by_store().get(&store).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn all(&self) -> BTreeMap<u128, Progress> {
+        self.by_store().clone()
+    }
+
+    pub(crate) fn retain(&self, is_member: impl Fn(u128) -> bool) {
+        self.by_store().retain(|store, _| is_member(*store));
+    }
+
+    /// Refuses this node if it has less than a peer knows it to have confirmed.
+    pub(crate) fn check_progress(&self, told_by: u64, confirmed: Progress) -> Result<(), Refusal> {
+        if let Some(own) = self.own.get() {
+            let found = Progress::of_own(own());
+            if found < confirmed {
+                self.refuse(Refusal::RolledBack {
+                    told_by,
+                    confirmed,
+                    found,
+                });
+            }
+        }
+        self.check()
+    }
+
+    /// Refuses this node if these entries of a leader's log show that the leader lacks an entry that is committed here.
+    /// openraft does not compare committed entries: it would append to a history that differs from the leader's.
+    pub(crate) fn check_history(&self, vote: Vote, mut entries: impl Iterator<Item = LogId>) -> Result<(), Refusal> {
+        if let Some((log, applied)) = self.own.get().map(|own| own())
+            && let Some(committed) = log.committed.max(applied)
+            && entries.any(|entry| !fit_one_log(entry, committed))
+        {
+            // Read after the commit, so it is at least the vote of the leader that committed. An earlier leader may lack the entry.
+            let own = self.own.get().map(|own| Progress::of_own(own())).unwrap_or_default();
+            if (vote.term, vote.leader) >= (own.term, own.leader) {
+                let leader = vote.leader;
+                self.refuse(Refusal::Contradicted { leader, committed });
+            }
+        }
+        self.check()
+    }
+
+    /// An error from the moment that a check has failed.
+    pub(crate) fn check(&self) -> Result<(), Refusal> {
+        self.refusal.get().map_or(Ok(()), |refusal| Err(*refusal))
+    }
+
+    /// Returns when a check has failed.
+    pub(crate) async fn refused(&self) -> Refusal {
+        self.refused.cancelled().await;
+        *self.refusal.get().expect("it is set before the token is cancelled")
+    }
+
+    fn refuse(&self, refusal: Refusal) {
+        self.refusal.get_or_init(|| refusal);
+        self.refused.cancel();
+    }
+
+    fn by_store(&self) -> MutexGuard<'_, BTreeMap<u128, Progress>> {
+        self.by_store.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+impl fmt::Debug for Confirmations {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.all()).finish()
+    }
+}
+
+/// Whether one log can hold both entries: it has one entry at each index, and leaders never decrease along it.
+fn fit_one_log(a: LogId, b: LogId) -> bool {
+    match a.index.cmp(&b.index) {
+        std::cmp::Ordering::Equal => a == b,
+        by_index => a.cmp(&b) == by_index,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(term: u64, index: u64) -> LogId {
+        LogId { term, leader: 1, index }
+    }
+
+    fn vote(term: u64) -> Vote {
+        Vote {
+            term,
+            leader: 1,
+            committed: true,
+        }
+    }
+
+    /// A node that has voted in term 3, has entries up to 3-20, and has applied 3-10.
+    fn node() -> Confirmations {
+        let log = LogState {
+            last: Some(id(3, 20)),
+            vote: Some(vote(3)),
+            ..LogState::default()
+        };
+        let node = Confirmations::default();
+        node.set_own(move || (log, Some(id(3, 10))));
+        node
+    }
+
+    #[test]
+    fn a_node_is_refused_only_if_it_lacks_what_it_confirmed() {
+        let passes = |term, entry| {
+            let confirmed = Progress { term, leader: 1, entry };
+            node().check_progress(2, confirmed).is_ok()
+        };
+        assert!(passes(3, Some(id(3, 20))) && passes(3, None) && passes(0, None));
+        assert!(passes(2, Some(id(2, 99))), "a later leader may have cut its log");
+        assert!(!passes(3, Some(id(3, 21))));
+        assert!(!passes(4, None), "it has forgotten a vote");
+    }
+
+    #[test]
+    fn a_state_from_a_snapshot_counts_without_a_log() {
+        let node = Confirmations::default();
+        node.set_own(|| (LogState::default(), Some(id(3, 10))));
+        assert_eq!(node.check_progress(2, Progress::of_applied(id(3, 10))), Ok(()));
+    }
+
+    #[test]
+    fn only_a_current_leader_without_a_committed_entry_contradicts() {
+        let passes = |term, entry| node().check_history(vote(term), [entry].into_iter()).is_ok();
+        for entry in [id(2, 9), id(3, 9), id(3, 10), id(3, 11), id(4, 11)] {
+            assert!(passes(4, entry), "{entry}");
+        }
+        for entry in [id(4, 9), id(4, 10), id(2, 10), id(2, 11)] {
+            assert!(!passes(4, entry), "{entry}");
+        }
+        assert!(passes(2, id(2, 10)), "a deposed leader may have other entries");
+    }
+
+    #[tokio::test]
+    async fn the_first_refusal_stays() {
+        let node = node();
+        let first = node.check_progress(2, Progress::of_applied(id(3, 21))).unwrap_err();
+        assert_eq!(node.check_progress(3, Progress::default()), Err(first));
+        assert_eq!(node.check_history(vote(4), [id(4, 9)].into_iter()), Err(first));
+        assert_eq!(node.refused().await, first);
+    }
+
+    #[test]
+    fn a_late_record_takes_nothing_back() {
+        let node = node();
+        node.record(7, Progress::of_applied(id(3, 5)));
+        node.record(7, Progress::of_applied(id(2, 9)));
+        assert_eq!(node.of(7).entry, Some(id(3, 5)));
+    }
+}

@@ -1,0 +1,214 @@
+//! Addresses of peers that are given by name. A dial uses the last addresses that the name had, and the name is looked up
+//! again in the background. So a name server that is slow or down delays only the first dial of a name.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use tokio::sync::watch;
+
+/// A name is looked up at most this often, however often it is dialled.
+const LOOK_UP_EVERY: Duration = Duration::from_secs(1);
+/// How often the name of a member is looked up while nobody dials it.
+const REFRESH_EVERY: Duration = Duration::from_secs(10);
+/// Far more than a cluster has members. When it is full, the name with the oldest look-up is forgotten.
+const NAMES_MAX: usize = 64;
+
+type LookUp = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
+
+/// The process's resolver, which asks the operating system.
+pub(crate) static SYSTEM: LazyLock<Resolver> =
+    LazyLock::new(|| Resolver::new(|name| Ok(name.to_socket_addrs()?.collect())));
+
+pub(crate) struct Resolver {
+    look_up: Arc<LookUp>,
+    /// By `host:port`. Held for a look-up in the map, never across an await.
+    names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
+}
+
+#[derive(Debug, Default)]
+struct Name {
+    /// Of the last look-up that succeeded.
+    addresses: Vec<SocketAddr>,
+    /// Of the last look-up, if it failed.
+    error: Option<String>,
+    /// When the last look-up ended.
+    looked_up: Option<Instant>,
+    /// A thread waits for the name server. There is at most one for each name.
+    pending: bool,
+}
+
+impl Resolver {
+    fn new(look_up: impl Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync + 'static) -> Self {
+        Self {
+            look_up: Arc::new(look_up),
+            names: Mutex::default(),
+        }
+    }
+
+    /// The addresses of `host:port`. It waits only if the name never had any; the look-up goes on if the caller gives up.
+    pub(crate) async fn resolve(&self, name: &str) -> io::Result<Vec<SocketAddr>> {
+        if let Ok(address) = name.parse() {
+            return Ok(vec![address]);
+        }
+        let entry = self.entry(name);
+        self.refresh(name, &entry, LOOK_UP_EVERY);
+        let mut changes = entry.subscribe();
+        let known = changes.wait_for(|known| !known.addresses.is_empty() || !known.pending);
+        let known = known.await.map_err(io::Error::other)?;
+        match &known.error {
+            Some(error) if known.addresses.is_empty() => Err(io::Error::other(error.clone())),
+            _ => Ok(known.addresses.clone()),
+        }
+    }
+
+    /// Starts a look-up of a name that is due, without waiting for it.
+    pub(crate) fn keep_fresh(&self, name: &str) {
+        let entry = self.names().get(name).cloned();
+        if let Some(entry) = entry {
+            self.refresh(name, &entry, REFRESH_EVERY);
+        }
+    }
+
+    /// The last good addresses of each name.
+    pub(crate) fn known(&self) -> BTreeMap<String, Vec<SocketAddr>> {
+        let names = self.names();
+        let known = names
+            .iter()
+            .map(|(name, entry)| (name.clone(), entry.borrow().addresses.clone()));
+        known.filter(|(_, addresses)| !addresses.is_empty()).collect()
+    }
+
+    /// Takes the addresses that an earlier run of the node knew.
+    pub(crate) fn restore(&self, name: &str, addresses: Vec<SocketAddr>) {
+        self.entry(name).send_modify(|known| known.addresses = addresses);
+    }
+
+    /// Why the last look-up of this name failed, if it did.
+    pub(crate) fn error(&self, name: &str) -> Option<String> {
+        self.names().get(name)?.borrow().error.clone()
+    }
+
+    fn entry(&self, name: &str) -> watch::Sender<Name> {
+        let mut names = self.names();
+        if names.len() >= NAMES_MAX && !names.contains_key(name) {
+            let oldest = names.iter().min_by_key(|(_, entry)| entry.borrow().looked_up);
+            if let Some(oldest) = oldest.map(|(name, _)| name.clone()) {
+                names.remove(&oldest);
+            }
+        }
+        names.entry(name.to_owned()).or_default().clone()
+    }
+
+    fn refresh(&self, name: &str, entry: &watch::Sender<Name>, every: Duration) {
+        let begins = entry.send_if_modified(|known| {
+            let is_due = !known.pending && known.looked_up.is_none_or(|at| at.elapsed() >= every);
+            known.pending |= is_due;
+            is_due
+        });
+        if !begins {
+            return;
+        }
+        let (look_up, asked, answered) = (self.look_up.clone(), name.to_owned(), entry.clone());
+        // Not one of the runtime's threads: the process waits for those when it ends.
+        let thread = std::thread::Builder::new().name("resolver".to_owned());
+        if let Err(error) = thread.spawn(move || finish(&asked, &answered, look_up(&asked))) {
+            finish(name, entry, Err(error));
+        }
+    }
+
+    fn names(&self) -> MutexGuard<'_, BTreeMap<String, watch::Sender<Name>>> {
+        self.names.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+fn finish(name: &str, entry: &watch::Sender<Name>, found: io::Result<Vec<SocketAddr>>) {
+    entry.send_modify(|known| {
+        match found {
+            Ok(addresses) => (known.addresses, known.error) = (addresses, None),
+            Err(error) => {
+                if known.error.is_none() && !known.addresses.is_empty() {
+                    tracing::warn!(name, %error, "failed to resolve a peer's name; its last addresses stay in use");
+                }
+                known.error = Some(error.to_string());
+            }
+        }
+        (known.pending, known.looked_up) = (false, Some(Instant::now()));
+    });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use futures::FutureExt;
+
+    use super::*;
+
+    const NAME: &str = "peer.test:7200";
+
+    /// A resolver whose name server answers only what the test sends.
+    fn resolver() -> (Resolver, mpsc::Sender<io::Result<Vec<SocketAddr>>>) {
+        let (answers, asked) = mpsc::channel();
+        let asked = Mutex::new(asked);
+        let look_up = move |_: &str| asked.lock().unwrap().recv().map_err(io::Error::other)?;
+        (Resolver::new(look_up), answers)
+    }
+
+    fn at(host: u8) -> Vec<SocketAddr> {
+        vec![SocketAddr::from(([127, 0, 0, host], 7200))]
+    }
+
+    async fn finished(resolver: &Resolver) {
+        let mut changes = resolver.entry(NAME).subscribe();
+        changes.wait_for(|known| !known.pending).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn the_last_addresses_serve_while_the_name_server_hangs_and_fails() {
+        let (resolver, answers) = resolver();
+        resolver.restore(NAME, at(1));
+        assert_eq!(resolver.resolve(NAME).now_or_never().unwrap().unwrap(), at(1));
+        answers.send(Err(io::Error::other("no answer"))).unwrap();
+        finished(&resolver).await;
+        assert_eq!(resolver.error(NAME).unwrap(), "no answer");
+        assert_eq!(resolver.resolve(NAME).now_or_never().unwrap().unwrap(), at(1));
+    }
+
+    #[tokio::test]
+    async fn a_new_address_replaces_the_old_one() {
+        let (resolver, answers) = resolver();
+        resolver.restore(NAME, at(1));
+        resolver.keep_fresh(NAME);
+        answers.send(Ok(at(2))).unwrap();
+        finished(&resolver).await;
+        assert_eq!(resolver.known()[NAME], at(2));
+    }
+
+    #[tokio::test]
+    async fn one_look_up_serves_all_dials_and_outlasts_them() {
+        let (resolver, answers) = resolver();
+        for _ in 0..10 {
+            assert!(resolver.resolve(NAME).now_or_never().is_none());
+        }
+        answers.send(Ok(at(1))).unwrap();
+        assert_eq!(resolver.resolve(NAME).await.unwrap(), at(1));
+    }
+
+    #[tokio::test]
+    async fn a_name_without_addresses_gives_the_cause_and_an_address_needs_no_server() {
+        let (resolver, answers) = resolver();
+        answers.send(Err(io::Error::other("no such name"))).unwrap();
+        assert_eq!(resolver.resolve(NAME).await.unwrap_err().to_string(), "no such name");
+        assert_eq!(resolver.resolve("127.0.0.9:7200").await.unwrap(), at(9));
+    }
+
+    #[test]
+    fn the_number_of_names_is_bounded() {
+        let (resolver, _answers) = resolver();
+        (0..2 * NAMES_MAX).for_each(|number| resolver.restore(&format!("n{number}:1"), at(1)));
+        assert_eq!(resolver.known().len(), NAMES_MAX);
+    }
+}

@@ -1,0 +1,76 @@
+//! What a node does when it finds that it must not take part any more (see [`crate::peers::confirmed`]): it stops serving,
+//! marks its directory, tells its peers, and ends.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::StateStore;
+
+use crate::node::NodeCore;
+use crate::peers::Purpose;
+use crate::peers::confirmed::Refusal;
+use crate::peers::frame::{PROTOCOL_REPORTS, Request};
+use crate::tasks::run_blocking;
+
+/// The node ends after this time, whether or not its disk and its peers have answered.
+const END_WITHIN: Duration = Duration::from_secs(3);
+
+/// Waits for a refusal. `dir` is none for a node whose stores are in memory.
+pub(crate) async fn end_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir: Option<Arc<NodeDir>>) {
+    let refusal = core.book.confirmations.refused().await;
+    core.stopping.cancel();
+    let message = message(core.book.id, refusal);
+    tracing::error!("{message}");
+    let store = async {
+        let (Some(dir), message) = (dir, message.clone()) else {
+            return;
+        };
+        if let Err(error) = run_blocking(move || dir.store_refusal(&message)).await {
+            tracing::error!(%error, "failed to store the refusal: do not start this node again");
+        }
+    };
+    let peers = core.book.members().into_keys().filter(|id| *id != core.book.id);
+    let tell = join_all(peers.map(|peer| tell(&core, peer, refusal)));
+    let ended = async { tokio::join!(core.raft.shutdown(), store, tell) };
+    // Nothing more can be done about a step that fails.
+    let _ = tokio::time::timeout(END_WITHIN, ended).await;
+    (core.on_fatal)(message);
+}
+
+/// The peer shows the refusal in its status and metrics. A peer that misses it sees only a node that is down.
+async fn tell<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refusal) {
+    let Ok(connection) = core.pool.connection(peer, Purpose::Bootstrap, END_WITHIN).await else {
+        return;
+    };
+    if connection.greeted.protocol < PROTOCOL_REPORTS {
+        return;
+    }
+    let notice = Request::Refused {
+        node: core.book.id,
+        reason: refusal.to_string(),
+    };
+    if let Err(error) = connection.call(notice, END_WITHIN).await {
+        tracing::debug!(peer, %error, "failed to tell a peer of the refusal");
+    }
+}
+
+/// What the operator reads, now and at each later start.
+fn message(id: u64, refusal: Refusal) -> String {
+    let advice = match refusal {
+        Refusal::RolledBack { .. } => {
+            "Its directory is an older copy, a snapshot of its machine or a clone, or its disk has ignored a sync. \
+             If the original node still runs, delete this copy."
+        }
+        Refusal::Contradicted { .. } => {
+            "Another node went back in time while this one was away. Keep this data directory: it may have the only \
+             copy of those writes. To get them out, run `quorate recover DIR --into NEW --accept-data-loss`, start a \
+             cluster of one node on NEW, and run `quorate export` there."
+        }
+    };
+    format!(
+        "node {id} is refused and never votes again, because {refusal}. {advice} To bring the cluster back to its size, \
+         run `quorate node replace` with a new id and an empty directory"
+    )
+}

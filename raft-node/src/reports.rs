@@ -1,0 +1,266 @@
+//! Twice a second every node asks every other member for a report: its clock, what it has applied, and what the members
+//! have confirmed. So a node learns that its clock is wrong, that it is behind, or that it has gone back in time.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use bincode::{Decode, Encode};
+use futures::future::join_all;
+use quorate_storage::log::LogId;
+use quorate_storage::state::StateStore;
+use tokio::time::Instant;
+
+use crate::node::NodeCore;
+use crate::peers::Purpose;
+use crate::peers::confirmed::Progress;
+use crate::peers::connection::CallError;
+use crate::peers::frame::{PROTOCOL_REPORTS, Reply, Request};
+use crate::peers::pool::SILENCE_MAX;
+use crate::peers::resolver;
+
+const ASK_EVERY: Duration = Duration::from_millis(500);
+/// A node is behind if it lacks more committed entries than this,
+pub(crate) const LAG_ENTRIES_MAX: u64 = 1024;
+/// or if it has lacked one for longer than this.
+const LAG_MAX: Duration = Duration::from_secs(5);
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[non_exhaustive]
+pub struct Report {
+    /// The machine's own clock, uncorrected.
+    wall_ms: u64,
+    applied: Option<LogId>,
+    /// Why the node is not current, if it is not.
+    behind: Option<String>,
+    /// By store id.
+    confirmed: BTreeMap<u128, Progress>,
+}
+
+/// What the peers have reported. Each map has at most one entry for each member.
+#[derive(Debug, Default)]
+pub(crate) struct Reports {
+    /// Held for a look-up, never across an await.
+    known: Mutex<Known>,
+}
+
+#[derive(Debug, Default)]
+struct Known {
+    /// Peers that answered the last question and said that they are behind.
+    behind: BTreeMap<u64, String>,
+    /// Peers that said that they are refused, and when.
+    refused: BTreeMap<u64, (String, Instant)>,
+    /// The newest entry that any peer has applied.
+    newest: Option<LogId>,
+    /// An entry that a peer had applied and this node had not, and when that was seen.
+    awaited: Option<(LogId, Instant)>,
+}
+
+impl Reports {
+    /// Why a node that has applied this entry is not current, if it is not.
+    pub(crate) fn behind(&self, applied: Option<LogId>) -> Option<String> {
+        let known = self.known();
+        let newest = known.newest.filter(|newest| Some(*newest) > applied)?.index;
+        let index = applied.map_or(0, |id| id.index);
+        let is_stuck = known
+            .awaited
+            .is_some_and(|(entry, since)| Some(entry) > applied && since.elapsed() > LAG_MAX);
+        (is_stuck || index + LAG_ENTRIES_MAX < newest)
+            .then(|| format!("it is behind: it has applied {index} of {newest} committed entries"))
+    }
+
+    /// Why this peer does not count as current, by its own account.
+    pub(crate) fn problem(&self, peer: u64) -> Option<String> {
+        let known = self.known();
+        match known.refused.get(&peer) {
+            Some((reason, _)) => Some(format!("it is refused and must be replaced, because {reason}")),
+            None => known.behind.get(&peer).cloned(),
+        }
+    }
+
+    /// The peers that are refused, with the reason.
+    pub(crate) fn refused(&self) -> BTreeMap<u64, String> {
+        let known = self.known();
+        let reasons = known.refused.iter().map(|(id, (reason, _))| (*id, reason.clone()));
+        reasons.collect()
+    }
+
+    pub(crate) fn set_refused(&self, peer: u64, reason: String) {
+        self.known().refused.insert(peer, (reason, Instant::now()));
+    }
+
+    /// Takes in the answer to a question that was sent at `asked`. None: the peer gave no report.
+    fn update(&self, peer: u64, report: Option<&Report>, asked: Instant, applied: Option<LogId>) {
+        let mut known = self.known();
+        known.behind.remove(&peer);
+        let Some(report) = report else { return };
+        known.behind.extend(report.behind.clone().map(|why| (peer, why)));
+        // A refused node gives no report. So the refusal was of a clone, or the right directory is back.
+        known.refused.retain(|id, (_, at)| *id != peer || *at >= asked);
+        known.newest = known.newest.max(report.applied);
+        if known.awaited.is_none_or(|(entry, _)| Some(entry) <= applied) {
+            known.awaited = known.newest.map(|entry| (entry, Instant::now()));
+        }
+    }
+
+    fn retain(&self, is_member: impl Fn(u64) -> bool) {
+        let mut known = self.known();
+        known.behind.retain(|id, _| is_member(*id));
+        known.refused.retain(|id, _| is_member(*id));
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().expect("nothing panics while it holds the lock")
+    }
+}
+
+impl<S: StateStore> NodeCore<S> {
+    pub(crate) fn report(&self) -> Report {
+        let applied = self.applied.borrow().log_id;
+        let mut confirmed = self.book.confirmations.all();
+        confirmed.extend(applied.map(|entry| (self.book.store_id, Progress::of_applied(entry))));
+        Report {
+            wall_ms: self.time.own_ms(),
+            applied,
+            behind: self.reports.behind(applied),
+            confirmed,
+        }
+    }
+
+    /// A peer says that it is refused and ends.
+    pub(crate) fn peer_is_refused(&self, peer: u64, reason: String) {
+        tracing::error!(peer, %reason, "a node is refused and ends; replace it, unless it is a clone of one that runs");
+        if self.book.known_store(peer).is_some() {
+            self.reports.set_refused(peer, reason);
+        }
+    }
+
+    /// Asks all other members at once.
+    pub(crate) async fn collect_reports(&self, within: Duration) {
+        let peers = self.book.members().into_keys().filter(|id| *id != self.book.id);
+        let asked = peers.map(|peer| async move {
+            let asked = Instant::now();
+            let report = self.ask_for_report(peer, within).await;
+            let applied = self.applied.borrow().log_id;
+            self.reports.update(peer, report.as_ref(), asked, applied);
+            for (store, progress) in report.into_iter().flat_map(|report| report.confirmed) {
+                match store == self.book.store_id {
+                    // `refusal` acts on a failed check.
+                    true => drop(self.book.confirmations.check_progress(peer, progress)),
+                    false => self.book.confirmations.record(store, progress),
+                }
+            }
+        });
+        join_all(asked).await;
+    }
+
+    /// None: the peer is silent, or runs a build without reports.
+    async fn ask_for_report(&self, peer: u64, within: Duration) -> Option<Report> {
+        let begun = Instant::now();
+        let connection = self.pool.connection(peer, Purpose::Control, within).await.ok()?;
+        if connection.greeted.protocol < PROTOCOL_REPORTS {
+            return None;
+        }
+        let sent = Instant::now();
+        match connection
+            .call(Request::Report, within.saturating_sub(sent - begun))
+            .await
+        {
+            Ok(Reply::Report(report)) => {
+                self.time.measured(peer, report.wall_ms, sent);
+                Some(report)
+            }
+            // Only this connection, unlike `Pool::call`: writes that wait for a slow leader must not fail by a report.
+            Err(CallError::Timeout(_)) if connection.silent_for() >= SILENCE_MAX => {
+                connection.hang_up();
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Asks at the start, whenever the members change, and at a fixed interval.
+pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<S>>) {
+    let mut news = core.book.news();
+    loop {
+        news.borrow_and_update();
+        let members = core.book.members();
+        if !members.is_empty() {
+            core.collect_reports(core.ask_timeout()).await;
+            core.pool.first_reports.cancel();
+            let is_member = |id| members.contains_key(&id);
+            core.reports.retain(is_member);
+            core.time.retain(is_member);
+            core.time.warn_of_wrong_clocks();
+            for member in members.values() {
+                resolver::SYSTEM.keep_fresh(&member.peer_addr);
+            }
+            let stores = core.book.members().into_values().map(|member| member.store_id);
+            let stores: Vec<u128> = stores.collect();
+            core.book.confirmations.retain(|store| stores.contains(&store));
+        }
+        tokio::select! {
+            biased;
+            () = core.stopping.cancelled() => return,
+            _ = news.changed() => {}
+            () = tokio::time::sleep(ASK_EVERY) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::advance;
+
+    use super::*;
+
+    fn id(term: u64, index: u64) -> Option<LogId> {
+        Some(LogId { term, leader: 1, index })
+    }
+
+    fn report(applied: Option<LogId>) -> Report {
+        Report {
+            wall_ms: 0,
+            applied,
+            behind: None,
+            confirmed: BTreeMap::new(),
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_is_behind_by_many_entries_or_by_one_that_stays_away() {
+        let reports = Reports::default();
+        reports.update(2, Some(&report(id(1, 2000))), Instant::now(), id(1, 10));
+        assert!(reports.behind(id(1, 10)).is_some());
+        assert_eq!(reports.behind(id(1, 1999)), None);
+        advance(LAG_MAX * 2).await;
+        assert!(reports.behind(id(1, 1999)).is_some());
+        assert_eq!(reports.behind(id(1, 2000)), None);
+        assert_eq!(reports.behind(id(2, 20)), None, "that peer's history was lost");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_follows_closely_is_never_behind() {
+        let reports = Reports::default();
+        for index in 1..100 {
+            reports.update(2, Some(&report(id(1, index + 1))), Instant::now(), id(1, index));
+            advance(ASK_EVERY).await;
+            assert_eq!(reports.behind(id(1, index)), None);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_a_later_report_ends_a_refusal() {
+        let reports = Reports::default();
+        let before = Instant::now();
+        reports.set_refused(2, "why".to_owned());
+        advance(ASK_EVERY).await;
+        reports.update(2, Some(&report(None)), before, None);
+        reports.update(2, None, Instant::now(), None);
+        reports.update(3, Some(&report(None)), Instant::now(), None);
+        assert!(reports.problem(2).is_some_and(|problem| problem.ends_with("why")));
+        reports.update(2, Some(&report(None)), Instant::now(), None);
+        assert_eq!(reports.problem(2), None);
+    }
+}

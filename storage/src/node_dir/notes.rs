@@ -1,0 +1,65 @@
+//! Two small files beside the stores: why the node must not start, and what it remembers of its peers.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use super::NodeDir;
+use crate::small_file;
+
+const REFUSED: &str = "REFUSED";
+const PEERS: &str = "PEERS";
+
+impl NodeDir {
+    /// Why the node of this directory must never start again, if [`Self::store_refusal`] was called for it. It needs no
+    /// lock and changes nothing.
+    pub fn refusal_in(dir: &Path) -> io::Result<Option<String>> {
+        let lines = small_file::read(&dir.join(REFUSED))?;
+        Ok(lines.map(|mut lines| lines.remove("reason").unwrap_or_default()))
+    }
+
+    /// Marks the directory durably as one that must not take part in its cluster again.
+    pub fn store_refusal(&self, reason: &str) -> io::Result<()> {
+        small_file::replace(&self.dir.join(REFUSED), &[("reason", one_line(reason))])
+    }
+
+    /// What [`Self::store_peer_notes`] stored last. A damaged file is an error of the kind `InvalidData`.
+    pub fn peer_notes(&self) -> io::Result<BTreeMap<String, String>> {
+        Ok(small_file::load(&self.dir.join(PEERS))?.unwrap_or_default())
+    }
+
+    /// Replaces the notes durably. A note whose name has white space is left out.
+    pub fn store_peer_notes(&self, notes: &BTreeMap<String, String>) -> io::Result<()> {
+        let storable = notes.iter().filter(|(name, _)| !name.contains(char::is_whitespace));
+        let lines: Vec<_> = storable.map(|(name, value)| (name.as_str(), one_line(value))).collect();
+        // Two writers would share the temporary file.
+        let _one_writer = self.lock_identity();
+        small_file::replace(&self.dir.join(PEERS), &lines)
+    }
+}
+
+fn one_line(text: &str) -> String {
+    text.replace(['\n', '\r'], " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_and_notes_outlast_the_process() {
+        let dir = tempfile::tempdir().unwrap();
+        let opened = NodeDir::open(dir.path(), 1).unwrap();
+        assert_eq!(NodeDir::refusal_in(dir.path()).unwrap(), None);
+        assert!(opened.peer_notes().unwrap().is_empty());
+        opened.store_refusal("it is\ntoo old").unwrap();
+        let note = |name: &str, value: &str| (name.to_owned(), value.to_owned());
+        let notes = [note("a", "1 2"), note("two words", "3")];
+        opened.store_peer_notes(&notes.into()).unwrap();
+        drop(opened);
+
+        let opened = NodeDir::open(dir.path(), 1).unwrap();
+        assert_eq!(NodeDir::refusal_in(dir.path()).unwrap().unwrap(), "it is too old");
+        assert_eq!(opened.peer_notes().unwrap(), [note("a", "1 2")].into());
+    }
+}
