@@ -1,6 +1,8 @@
 //! Threads: answers to a message that stand apart from the room's conversation. They are messages of the room like others,
 //! with seqs of their own, but do not count as unread in it.
 
+use std::ops::Range;
+
 use bincode::{Decode, Encode};
 
 use crate::apply::{Changed, Context, Done, Rules, Traits};
@@ -23,6 +25,8 @@ use crate::{bans, names};
 const THREADS_FORGOTTEN_MAX: usize = 10;
 /// Messages that call somebody, the newest, among which those of a thread are looked for that he has read.
 const CALLS_READ_MAX: usize = 1000;
+/// Of these, so many are read in one scan.
+const CALLS_AT_ONCE: usize = 20;
 
 /// What a thread is, by the message that it answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -138,18 +142,50 @@ fn put_read<V: View>(
         context.put(at::ThreadRead { room, user, thread }, &row);
     }
     let behind = Reading::of(tail, member).read.max(thread);
-    let place = |seq| at::Mention { room, user, seq }.encode(context.space);
-    let range = (place(Seq(behind.0 + 1)), place(Seq(row.seq.0 + 1)));
-    let mut is_called = false;
-    for (key, _) in context.state.scan(&range.0, &range.1, true, CALLS_READ_MAX)? {
-        let call = at::Mention::decode(&key)?;
-        let seq = call.seq;
-        if context.read().row(at::Answer { room, thread, seq })?.is_some() {
-            context.delete(call);
-            is_called = true;
-        }
+    let calls = calls_in(context, (room, thread), user, Seq(behind.0 + 1)..Seq(row.seq.0 + 1))?;
+    let is_called = !calls.is_empty();
+    for seq in calls {
+        context.delete(at::Mention { room, user, seq });
     }
     Ok(HasRead { further, is_called })
+}
+
+/// The answers of the thread among the newest [`CALLS_READ_MAX`] messages with these seqs that mention the user.
+fn calls_in<V: View>(
+    context: &Context<'_, V>,
+    (room, thread): (RoomId, Seq),
+    user: UserId,
+    seqs: Range<Seq>,
+) -> Result<Vec<Seq>, Fatal> {
+    let newest_calls = |from, to, limit| -> Result<Vec<Seq>, Fatal> {
+        let place = |seq| at::Mention { room, user, seq }.encode(context.space);
+        let rows = context.state.scan(&place(from), &place(to), true, limit)?;
+        rows.iter().map(|(key, _)| Ok(at::Mention::decode(key)?.seq)).collect()
+    };
+    let answer = |seq| at::Answer { room, thread, seq }.encode(context.space);
+    let (mut found, mut end) = (Vec::new(), seqs.end);
+    for _ in 0..CALLS_READ_MAX.div_ceil(CALLS_AT_ONCE) {
+        let calls = newest_calls(seqs.start, end, CALLS_AT_ONCE)?;
+        for &seq in &calls {
+            if context.state.get_once(&answer(seq))?.is_some() {
+                found.push(seq);
+            }
+        }
+        // Go on at the thread's previous answer: the mentions in between belong elsewhere, however many they are.
+        let Some(&oldest) = calls.get(CALLS_AT_ONCE - 1) else {
+            break;
+        };
+        match context.state.scan(&answer(seqs.start), &answer(oldest), true, 1)?.pop() {
+            Some((key, _)) => end = Seq(at::Answer::decode(&key)?.seq.0 + 1),
+            None => break,
+        }
+    }
+    // The mentions that were skipped count towards the limit too.
+    if let Some(&oldest) = found.last() {
+        let counted = newest_calls(oldest, seqs.end, CALLS_READ_MAX)?;
+        found.retain(|seq| Some(seq) >= counted.last());
+    }
+    Ok(found)
 }
 
 /// Until when the caller has read a thread. Never back.

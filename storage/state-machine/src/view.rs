@@ -366,11 +366,14 @@ impl<V: View> View for Overlay<V> {
 
         // The part of the base that is still to be read.
         let (mut from, mut to) = (from.to_vec(), to.to_vec());
+        let mut read: usize = 0;
         while !merge.full() && from < to {
-            let wanted = limit - merge.pairs.len();
+            // Chunks grow while the overlay hides their rows, because beginning a scan costs as much as many rows.
+            let wanted = (limit - merge.pairs.len()).max(read.saturating_sub(merge.pairs.len()));
             let chunk = self.base.scan(&from, &to, reverse, wanted)?;
             let Some((last, _)) = chunk.last() else { break };
             let exhausted = chunk.len() < wanted;
+            read += chunk.len();
             // Continue behind the last key, and behind the deleted range that it lies in, so that
             // the scan does not wade through the dead.
             let range = self.covering_range(last);

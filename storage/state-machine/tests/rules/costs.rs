@@ -3,14 +3,16 @@
 use std::cell::Cell;
 
 use quorate_state_machine::codec::Since;
+use quorate_state_machine::keys::Key;
 use quorate_state_machine::rejection::Fatal;
-use quorate_state_machine::view::Visitor;
+use quorate_state_machine::view::{Change, Visitor};
 use quorate_state_machine::{
     Ask, Caller, Command, Conditions, CreateRoom, CreateUser, EditMessage, EntryMeta, Envelope, Epoch, GetChanges,
     GetPage, MemoryView, NewMessage, Overlay, Page, Position, Query, RaiseVersion, RedactMessage, Rejection, Revision,
     RoomCursor, RoomKind, SendMessages, Seq, SpaceId, VERSION_MAX, View, apply, query,
 };
 
+use crate::scripts;
 use crate::world::World;
 
 /// Counts what is read.
@@ -18,6 +20,7 @@ struct Counting {
     view: MemoryView,
     gets: Cell<usize>,
     pairs: Cell<usize>,
+    scans: Cell<usize>,
 }
 
 impl Counting {
@@ -26,6 +29,7 @@ impl Counting {
             view: world.memory.snapshot(),
             gets: Cell::new(0),
             pairs: Cell::new(0),
+            scans: Cell::new(0),
         }
     }
 }
@@ -37,6 +41,7 @@ impl View for Counting {
     }
 
     fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
+        self.scans.set(self.scans.get() + 1);
         self.view.visit(from, to, reverse, limit, &mut |key, value| {
             self.pairs.set(self.pairs.get() + 1);
             visit(key, value)
@@ -257,4 +262,68 @@ fn a_page_costs_the_same_in_a_long_room() {
             "{name} read {gets} rows and {pairs} pairs"
         );
     }
+}
+
+/// A room of `ida` and `max` with the threads 1 and 2, after these lines. Each is done so many times.
+fn threads(lines: &[(&str, usize)]) -> World {
+    let mut world = World::default();
+    let room = [
+        ("raise-version 4", 1),
+        ("create-user ida", 1),
+        ("create-user max", 1),
+        ("@ida create-room r group members=max", 1),
+        ("@ida send r question", 2),
+    ];
+    for (line, times) in room.iter().chain(lines) {
+        let command = scripts::envelope(line);
+        let outcomes = world.entry(EntryMeta::default(), &vec![command; *times]);
+        assert!(outcomes.iter().all(|outcome| outcome.response.is_ok()), "{line}");
+    }
+    world
+}
+
+const CALL_IN_1: &str = "@ida send r look thread=1 mentions=max";
+const CALL_IN_2: &str = "@ida send r look thread=2 mentions=max";
+const ANSWER_IN_1: &str = "@max send r yes thread=1";
+
+#[test]
+fn an_answer_costs_the_same_however_many_mentions_wait_in_other_threads() {
+    let rows_read = |calls| {
+        let world = threads(&[(CALL_IN_2, calls), (ANSWER_IN_1, 1), (CALL_IN_2, calls), (CALL_IN_1, 1)]);
+        let counting = Counting::new(&world);
+        let outcome = apply(
+            &mut Overlay::new(&counting),
+            EntryMeta::default(),
+            scripts::envelope(ANSWER_IN_1),
+        );
+        assert!(outcome.unwrap().response.is_ok());
+        counting.gets.get() + counting.pairs.get()
+    };
+    assert_eq!(rows_read(40), rows_read(400));
+}
+
+/// Released nodes do so, and all nodes must store the same.
+#[test]
+fn an_answer_clears_mentions_only_among_the_newest_thousand() {
+    for (own, newer_elsewhere, left) in [(1, 999, 0), (1, 1000, 1), (70, 950, 20), (1003, 0, 3)] {
+        let world = threads(&[(CALL_IN_1, own), (CALL_IN_2, newer_elsewhere), (ANSWER_IN_1, 1)]);
+        let mentions = crate::bus::count(&world, |key| matches!(key, Key::Mention(_)));
+        assert_eq!(mentions, left + newer_elsewhere, "{own} {newer_elsewhere}");
+    }
+}
+
+#[test]
+fn a_scan_passes_the_deletions_of_its_own_entry_in_few_steps() {
+    let key = |number: u16| number.to_be_bytes().to_vec();
+    let mut world = World::default();
+    let put = |key| Change::Put { key, value: Vec::new() };
+    world.memory.write((0..2000).map(key).map(put).collect());
+    let counting = Counting::new(&world);
+    let mut state = Overlay::new(&counting);
+    (0..1000).for_each(|number| state.delete(key(number)));
+    assert_eq!(
+        state.scan(&key(0), &key(2000), false, 1).unwrap(),
+        [(key(1000), Vec::new())]
+    );
+    assert!(counting.scans.get() <= 11, "{}", counting.scans.get());
 }
