@@ -6,16 +6,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_state_machine::Conditions;
+use quorate_state_machine::changes::Follower;
 use quorate_state_machine::consumers::{
     DELIVERIES_MAX, Delivery, Peek, Peeked, Queue, Runner, SettleDeliveries, TakeDeliveries, Taken,
 };
 use quorate_state_machine::hooks::{PauseHook, RunningHook};
-use quorate_state_machine::{Conditions, Topic};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use super::courier::Courier;
+use super::hints::Hints;
 use crate::app::App;
 use crate::metrics::Gauged;
 use crate::push::{Trouble, ask_from, propose, propose_if};
@@ -23,9 +25,6 @@ use crate::replica::{Level, ReplicaError};
 
 /// The least time from one round to the next.
 const ROUND: Duration = Duration::from_millis(50);
-/// Every write wakes all hooks. Those that have nothing to do wait this long for each hook that runs, so that all of them
-/// together look at most 1,000 times a second.
-const IDLE_ROUND_PER_HOOK: Duration = Duration::from_millis(1);
 /// After the store has failed.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
 /// While so many rooms are under way, the hook takes nothing more.
@@ -71,10 +70,9 @@ struct Driver {
 impl Driver {
     async fn drive(&mut self) {
         self.app.outgoing.prepare().await;
-        let mut writes = self.app.replica.watch(Topic::Journal);
+        let mut hints = Hints::new(&self.app, Follower::Queue(self.unsettled.queue.clone()));
         loop {
-            let began = Instant::now();
-            writes.mark_unchanged();
+            hints.reset();
             let due = match self.round().await {
                 Ok(due) => due,
                 Err(error) => {
@@ -84,13 +82,12 @@ impl Driver {
                 }
             };
             let due_at = Instant::now() + due.unwrap_or_default();
-            let hooks = u32::try_from(self.app.bus.hooks_running.get()).unwrap_or_default();
-            let is_idle = self.rooms.is_empty() && due != Some(Duration::ZERO);
-            sleep_until(began + ROUND.max(IDLE_ROUND_PER_HOOK * hooks * u32::from(is_idle))).await;
+            sleep_until(hints.looked + ROUND).await;
             tokio::select! {
-                Ok(()) = writes.changed() => {}
+                biased;
                 () = self.courier.reported.notified() => {}
                 () = sleep_until(due_at), if due.is_some() => {}
+                () = hints.next(&self.app) => {}
             }
         }
     }

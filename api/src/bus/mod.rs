@@ -2,10 +2,12 @@
 //!
 //! For groups: `poll` waits for changes, and `acks` gathers acknowledgements. For outgoing hooks, start at `runner`, which
 //! keeps a `driver` for each hook on the leader. A driver takes and settles deliveries, and `courier` posts them.
+//! `hints` wakes polls and drivers.
 
 pub(crate) mod acks;
 mod courier;
 mod driver;
+mod hints;
 mod patience;
 pub(crate) mod poll;
 mod runner;

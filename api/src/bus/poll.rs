@@ -1,16 +1,20 @@
-//! Long polls for changes. Every write is a hint for them, so they look at a bounded pace.
+//! Long polls for changes. They look at a bounded pace, however many hints they get.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
 
-use quorate_state_machine::{Caller, Topic};
+use futures::future::BoxFuture;
+use quorate_state_machine::Caller;
+use quorate_state_machine::changes::{ChangeKind, Follower, Wanted};
+use quorate_state_machine::consumers::Queue;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use super::hints::Hints;
+use crate::feed;
 use crate::problem::Problem;
 use crate::replica::Level;
 use crate::request::{Call, ReadIntent};
-use crate::watching::{Watch, Woken};
 
 /// The least time between two looks of one poll.
 const PACE: Duration = Duration::from_millis(50);
@@ -35,26 +39,26 @@ impl Default for Turns {
 
 pub(crate) struct Poll<'a> {
     call: &'a Call,
-    watch: Watch,
+    hints: Hints,
+    /// The node stops, or the caller's session ends.
+    end: BoxFuture<'static, ()>,
     until: Instant,
-    looked: Instant,
     has_place: bool,
 }
 
 impl<'a> Poll<'a> {
     /// It must be made before the first look, so that no change falls between the two.
     pub(crate) fn new(call: &'a Call, caller: &Caller, wait_ms: u64) -> Self {
-        let now = Instant::now();
         Self {
             call,
-            watch: Watch::new(&call.app, caller, Topic::Journal),
-            until: now + Duration::from_millis(wait_ms),
-            looked: now,
+            hints: Hints::new(&call.app, follower(call).unwrap_or(Follower::Feed(Wanted::default()))),
+            end: feed::end(&call.app, caller),
+            until: Instant::now() + Duration::from_millis(wait_ms),
             has_place: false,
         }
     }
 
-    /// Waits for a write, or for `due`. False: the poll is over.
+    /// Waits for a hint, or for `due`. False: the poll is over.
     pub(crate) async fn again(&mut self, due: Option<Duration>) -> Result<bool, Problem> {
         let now = Instant::now();
         if now >= self.until {
@@ -64,15 +68,20 @@ impl<'a> Poll<'a> {
             self.call.waiting()?;
         }
         let wake_at = now + due.unwrap_or(Duration::MAX).min(self.until - now);
-        match self.watch.wait(wake_at).await {
-            Woken::End => return Ok(false),
-            Woken::Time if wake_at == self.until => return Ok(false),
-            Woken::Time | Woken::Hint => {}
+        let is_over = tokio::select! {
+            biased;
+            () = &mut self.end => return Ok(false),
+            () = sleep_until(wake_at) => wake_at == self.until,
+            () = self.hints.next(&self.call.app) => false,
+        };
+        // After unwanted writes it looks a last time, so that its answer has the present position.
+        if is_over && !self.hints.has_any_write() {
+            return Ok(false);
         }
-        if self.looked.elapsed() < PACE {
-            sleep_until(self.until.min(self.looked + PACE)).await;
+        if self.hints.looked.elapsed() < PACE {
+            sleep_until(self.until.min(self.hints.looked + PACE)).await;
         }
-        self.looked = Instant::now();
+        self.hints.reset();
         Ok(true)
     }
 
@@ -83,6 +92,19 @@ impl<'a> Poll<'a> {
         let turn = &turns[hasher.hash_one(group) as usize % TURNS];
         timeout_at(self.until, turn.lock()).await.ok()
     }
+}
+
+/// What the request waits for: the group in its path, or the changes that its query names. The route has checked both.
+fn follower(call: &Call) -> Result<Follower, Problem> {
+    if call.operation.path.contains("{group}") {
+        return Ok(Follower::Queue(Queue::group(call.name("group")?)));
+    }
+    let params = call.params()?;
+    let kinds = |list: &str| list.split(',').filter_map(ChangeKind::named).collect();
+    Ok(Follower::Feed(Wanted {
+        room: params.get("room").map(str::to_owned),
+        events: params.get("events").map(kinds),
+    }))
 }
 
 /// For a further read of a request, from this node's state and with a deadline of its own.

@@ -1,6 +1,7 @@
 //! Consumer groups as their members see them.
 
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use futures::future::join_all;
 use quorate_api::replica::ReplicaError;
@@ -237,4 +238,76 @@ async fn bad_values_cost_no_command() {
         node.send("PUT", GROUP, &[], body).await.problem(400, "bad_request");
     }
     assert_eq!(proposed(&node, |_| true), 0);
+}
+
+/// The questions that the node asks its state while `room` gets messages, each after the polls could have looked again.
+pub(crate) async fn questions_during_sends(node: &Node, room: &str) -> usize {
+    let rest = || tokio::time::sleep(Duration::from_millis(300));
+    rest().await;
+    node.replica.reads.lock().unwrap().clear();
+    for _ in 0..10 {
+        node.say(room, &["elsewhere"]).await;
+        rest().await;
+    }
+    node.replica.reads.lock().unwrap().len()
+}
+
+#[tokio::test(start_paused = true)]
+async fn unwanted_writes_cost_waiting_polls_nothing() {
+    let node = Node::furnished().await;
+    let filters = [
+        json!({"room": "den"}),
+        json!({"events": ["record"]}),
+        json!({"room": "hall", "events": ["pin"]}),
+    ];
+    for (n, filter) in filters.into_iter().enumerate() {
+        put(&node, &format!("/v1/consumers/g{n}"), filter).await;
+    }
+    let member = async |n| {
+        let path = format!("/v1/consumers/g{n}/next");
+        node.post(&path, json!({"wait_ms": 60_000})).await.json()["deliveries"].take()
+    };
+    let reader = async |query| node.get(&format!("/v1/changes?wait_ms=60000&{query}")).await.json()["changes"].take();
+    let polls = async {
+        let readers = join_all(["room=den", "events=record,pin"].map(reader));
+        let (members, readers) = tokio::join!(join_all((0..3).map(member)), readers);
+        members.into_iter().chain(readers).map(|got| got[0]["event"].clone())
+    };
+    let (events, ()) = tokio::join!(in_time(polls), async {
+        until_waiting(&node, 5).await;
+        assert_eq!(questions_during_sends(&node, "hall").await, 0);
+        node.say("den", &["wanted"]).await;
+        put(&node, "/v1/records/stock/tea", json!({"value": 1})).await;
+        node.ask("PUT", "/v1/rooms/hall/messages/1/pin", &[]).await.expect(204);
+    });
+    assert_eq!(
+        events.collect::<Vec<_>>(),
+        ["message", "record", "pin", "message", "record"]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_waiting_member_follows_new_settings() {
+    let node = Node::furnished().await;
+    put(&node, GROUP, json!({"room": "den"})).await;
+    let (got, ()) = tokio::join!(in_time(next(&node, json!({"wait_ms": 60_000}))), async {
+        until_waiting(&node, 1).await;
+        put(&node, GROUP, json!({"room": "hall"})).await;
+        assert_eq!(questions_during_sends(&node, "den").await, 0);
+        node.say("hall", &["wanted now"]).await;
+    });
+    assert_eq!(texts(&got), ["wanted now"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_poll_that_ends_empty_has_moved_past_unwanted_changes() {
+    let node = Node::furnished().await;
+    let (page, ()) = tokio::join!(node.get("/v1/changes?wait_ms=10000&room=den"), async {
+        until_waiting(&node, 1).await;
+        questions_during_sends(&node, "hall").await;
+    });
+    assert_eq!(
+        page.json()["position"],
+        node.get("/v1/changes").await.json()["position"]
+    );
 }

@@ -16,6 +16,7 @@ use tokio::net::TcpListener;
 
 use crate::caller::Node;
 use crate::changes::{ANN, BOB, each, is_measured, put, until};
+use crate::consumers::questions_during_sends;
 
 const HOOK: &str = "/v1/hooks/crm";
 /// In the place of a status: the request is never answered.
@@ -322,4 +323,25 @@ async fn without_hooks_or_changes_the_store_is_left_alone() {
     put(&node, HOOK, receiver.settings("/")).await;
     assert_ne!(reads_in_a_minute().await, 0);
     assert_eq!(reads_in_a_minute().await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn unwanted_writes_cost_hooks_nothing_and_are_passed_before_the_journal_forgets_them() {
+    let (node, receiver) = (node().await, Receiver::start(|_, _| 200).await);
+    for (hook, field, value) in [
+        ("/v1/hooks/den", "room", json!("den")),
+        (HOOK, "events", json!(["pin"])),
+    ] {
+        let mut settings = receiver.settings("/");
+        settings[field] = value;
+        put(&node, hook, settings).await;
+    }
+    until(async || is_measured(&node, "quorate_hooks_running 2").await).await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    assert_eq!(questions_during_sends(&node, "hall").await, 0);
+    node.replica.set_clock_ahead(60_000);
+    tokio::time::sleep(Duration::from_secs(30)).await;
+    let hooks = node.get("/v1/hooks").await.json();
+    assert_eq!(each(&hooks["hooks"], "/behind"), [0, 0]);
+    assert!(receiver.all().is_empty());
 }

@@ -3,16 +3,19 @@
 //! It reads the journal, which names what was touched and holds no content. An [`Item`] is one such name, small enough for a
 //! consumer group to keep. [`ShowChanges`] adds the present content.
 
+mod follower;
 mod shown;
 
 use std::collections::BTreeSet;
 
 use bincode::{Decode, Encode};
 
+pub use self::follower::Follower;
+pub(crate) use self::follower::{WAKE_EVERY, topics};
 pub use self::shown::{Content, ShowChanges, Shown};
 use crate::apply::Context;
 use crate::consumers::{DELIVERIES_MAX, QueueRefusal, check_within};
-use crate::event::EventBody;
+use crate::event::{EventBody, Topic};
 use crate::ids::{Position, Revision, RoomId, Seq};
 use crate::journal::{self, Touched};
 use crate::keys::{Group, Place, at};
@@ -20,7 +23,7 @@ use crate::query::{Ask, State};
 use crate::read::Reader;
 use crate::refusal::Refusal;
 use crate::rejection::{Fatal, Rejection, Stop};
-use crate::rows::{FeedRow, SystemRow};
+use crate::rows::SystemRow;
 use crate::version::BUS;
 use crate::view::View;
 use crate::{names, news};
@@ -33,7 +36,7 @@ const STEP: usize = 64;
 macro_rules! kinds {
     ($($kind:ident = $name:literal,)*) => {
         /// What kind of change it is. Tags are never reused: new kinds go to the end.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
         pub enum ChangeKind {
             $($kind,)*
         }
@@ -303,21 +306,31 @@ fn walk_revision<V: View + ?Sized>(
 
 /// None: the feed does not tell of it, or another part of the same change does.
 fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched) -> Result<Option<ChangeKind>, Fatal> {
-    Ok(Some(match part {
+    Ok(match part {
+        // Without a row, its kind went with its room, or it only began a redaction of many messages, which are told one by one.
+        Touched::InRoom { room } => read
+            .row(at::Feed { room, rev, index: 0 })?
+            .map(|row| kind_in_room(&row.body)),
+        Touched::Named { index } => read.must(at::Named { rev, index })?.named.kind(),
+        other => plain_kind(other),
+    })
+}
+
+/// Of an event that the journal has as [`Touched::InRoom`].
+fn kind_in_room(body: &EventBody) -> ChangeKind {
+    match body {
+        EventBody::Reaction { .. } => ChangeKind::Reaction,
+        EventBody::Pin { .. } => ChangeKind::Pin,
+        _ => ChangeKind::Member,
+    }
+}
+
+/// The kind, where the journal alone tells it.
+fn plain_kind(part: Touched) -> Option<ChangeKind> {
+    Some(match part {
         Touched::Messages { .. } => ChangeKind::Message,
         Touched::Edited { .. } => ChangeKind::Edit,
         Touched::Redacted { .. } => ChangeKind::Redact,
-        Touched::InRoom { room } => match read.row(at::Feed { room, rev, index: 0 })? {
-            Some(FeedRow {
-                body: EventBody::Reaction { .. },
-            }) => ChangeKind::Reaction,
-            Some(FeedRow {
-                body: EventBody::Pin { .. },
-            }) => ChangeKind::Pin,
-            Some(_) => ChangeKind::Member,
-            // Its kind went with its room, or it only began a redaction of many messages, which are told one by one.
-            None => return Ok(None),
-        },
         Touched::Room { .. } => ChangeKind::Room,
         Touched::RoomDeleted { .. } => ChangeKind::RoomDeleted,
         Touched::Receipt { .. } => ChangeKind::Receipt,
@@ -326,16 +339,14 @@ fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched)
         Touched::Report { .. } => ChangeKind::Report,
         Touched::Files => ChangeKind::Files,
         Touched::Lock { .. } => ChangeKind::Lock,
-        Touched::Named { index } => match read.must(at::Named { rev, index })?.named {
-            Named::Record { .. } => ChangeKind::Record,
-            Named::Service { .. } => ChangeKind::Service,
-            Named::Election { .. } => ChangeKind::Election,
-            Named::DeletedRoom { .. } => return Ok(None),
-        },
-        Touched::Joined { .. } | Touched::Left { .. } | Touched::Unread { .. } | Touched::Audit | Touched::Queues => {
-            return Ok(None);
-        }
-    }))
+        Touched::InRoom { .. }
+        | Touched::Named { .. }
+        | Touched::Joined { .. }
+        | Touched::Left { .. }
+        | Touched::Unread { .. }
+        | Touched::Audit
+        | Touched::Queues => return None,
+    })
 }
 
 /// A page of the feed. For admins and services.
@@ -397,6 +408,17 @@ pub(crate) enum Named {
     DeletedRoom { room: String },
 }
 
+impl Named {
+    fn kind(&self) -> Option<ChangeKind> {
+        match self {
+            Named::Record { .. } => Some(ChangeKind::Record),
+            Named::Service { .. } => Some(ChangeKind::Service),
+            Named::Election { .. } => Some(ChangeKind::Election),
+            Named::DeletedRoom { .. } => None,
+        }
+    }
+}
+
 /// Kept as long as the journal has its revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NamedRow {
@@ -411,6 +433,9 @@ pub(crate) fn name<V: View>(context: &mut Context<'_, V>, named: Named) -> Resul
         Some((key, _)) => at::Named::decode(&key)?.index + 1,
         None => 0,
     };
+    if let Some(kind) = named.kind() {
+        context.wake(Topic::Changes(None, kind));
+    }
     context.put(at::Named { rev, index }, &NamedRow { named });
     context.touch(Touched::Named { index });
     Ok(())

@@ -15,6 +15,7 @@ use std::ops::RangeInclusive;
 use bincode::{Decode, Encode};
 
 pub use self::dead::{DEAD_MAX, DeadRow, Requeue, Requeued};
+pub(crate) use self::deliveries::TAKE_LOOKS_MAX;
 pub use self::deliveries::{DELIVERIES_MAX, Peek, Peeked, SettleDeliveries, TakeDeliveries, Taken};
 pub use self::refusal::QueueRefusal;
 pub use self::shown::{DeliveryState, GetQueue, Letter, ListLetters, ListQueues, QueueInfo};
@@ -48,7 +49,7 @@ pub enum QueueKind {
 }
 
 impl QueueKind {
-    fn word(self) -> &'static str {
+    pub(crate) fn word(self) -> &'static str {
         match self {
             QueueKind::Group => "group",
             QueueKind::Hook => "hook",
@@ -224,8 +225,15 @@ pub(crate) fn save<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &Q
     announce(context, queue);
 }
 
+/// Stores what is pending, and wakes those who wait for the queue's deliveries. It takes no revision.
+fn save_window<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow, window: &WindowRow) {
+    context.put_unseen(at::Window { queue: row.id }, window);
+    context.wake(Topic::queue(queue));
+}
+
 fn announce<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
     context.touch(Touched::Queues);
+    context.wake(Topic::queue(queue));
     if queue.kind == QueueKind::Hook {
         context.wake(Topic::Hooks);
     }

@@ -4,6 +4,8 @@
 use bincode::{Decode, Encode};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
+use crate::changes::ChangeKind;
+use crate::consumers::Queue;
 use crate::ids::{LockId, Revision, RoomId, Seq, SpaceId, TokenHash};
 use crate::journal::Touched;
 
@@ -166,6 +168,10 @@ pub enum Topic {
     Named(u64),
     /// A hook was made, changed, paused or deleted.
     Hooks,
+    /// The change feed has a change of this kind: in the room, or with none anywhere. See [`crate::changes::Follower`].
+    Changes(Option<RoomId>, ChangeKind),
+    /// A revision with this remainder was made. It wakes a follower of the feed once in so many changes.
+    Remainder(u64),
 }
 
 impl Topic {
@@ -180,6 +186,11 @@ impl Topic {
 
     pub fn service(name: &str) -> Self {
         Self::named("service", name)
+    }
+
+    /// The settings or the deliveries of a group or a hook.
+    pub(crate) fn queue(queue: &Queue) -> Self {
+        Self::named(queue.kind.word(), &queue.name)
     }
 
     fn named(kind: &str, name: &str) -> Self {

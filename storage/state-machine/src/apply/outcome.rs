@@ -2,6 +2,7 @@
 
 use bincode::{Decode, Encode};
 
+use crate::changes;
 use crate::codec::{self, DecodeError, Kind};
 use crate::consumers::{QueueInfo, Requeued, Taken};
 use crate::elections::Election;
@@ -240,7 +241,7 @@ impl Outcome {
     /// All that watchers are woken for.
     pub fn topics(&self) -> impl Iterator<Item = Topic> {
         let rooms = self.events.iter().map(|event| Topic::Room(event.room));
-        rooms.chain(self.topics.iter().copied())
+        rooms.chain(changes::topics(self)).chain(self.topics.iter().copied())
     }
 
     /// Without the events, for a node that may know no more than this cluster version.

@@ -125,7 +125,7 @@ impl Rules for Requeue {
             window.admit(item, context.now_ms());
             requeued += 1;
         }
-        context.put_unseen(at::Window { queue: row.id }, &window);
+        super::save_window(context, &self.queue, &row, &window);
         let left = window.counters.dead;
         Ok(Done::new(Requeued { requeued, left }))
     }

@@ -24,11 +24,12 @@ pub const DELIVERIES_MAX: u32 = 1000;
 /// Of each list of one command that settles.
 const SETTLED_MAX: usize = super::PENDING_MAX;
 /// Revisions that a take looks through. It runs in apply, and holds up the writes behind it.
-const TAKE_LOOKS_MAX: usize = 1024;
+pub(crate) const TAKE_LOOKS_MAX: usize = 1024;
 /// A look that finds nothing in so many revisions asks for a take, so that the next look can begin after them.
 const PEEK_LOOKS_MAX: usize = 128;
-/// The same after so many revisions that it could pass over without a look.
-const PASSED_OVER_MAX: u64 = 4096;
+/// The same after so many revisions that it could pass over without a look. It is less than what is written between two
+/// wake-ups of a waiting queue, so that each of them moves the queue on.
+const PASSED_OVER_MAX: u64 = changes::WAKE_EVERY / 2;
 /// The same when unwanted changes are this old: else the journal would forget them, and the queue would report a loss.
 const PASSED_OVER_MS_MAX: u64 = 60_000;
 
@@ -100,7 +101,7 @@ impl Rules for TakeDeliveries {
         if is_over(&context.read(), context.system.revision, &row, &window)? {
             super::delete(context, &self.queue, &row)?;
         } else if window != before {
-            context.put_unseen(at::Window { queue: row.id }, &window);
+            super::save_window(context, &self.queue, &row, &window);
         }
         context.keep_clock();
         Ok(Done::new(Taken { deliveries, lost }))
@@ -205,14 +206,14 @@ impl Rules for SettleDeliveries {
         let failed = window.nack(&nacks, context.now_ms(), row.attempts_max);
         dead::bury(context, row.id, &mut window, failed)?;
         if window != before {
-            context.put_unseen(at::Window { queue: row.id }, &window);
+            super::save_window(context, &self.queue, &row, &window);
             context.keep_clock();
         }
         Ok(Done::new(Changed))
     }
 }
 
-/// Whether a take is worth proposing. The answer can change with every entry of the log: watch [`crate::Topic::Journal`].
+/// Whether a take is worth proposing. [`changes::Follower`] says when to ask again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peek {
     pub queue: Queue,

@@ -2,6 +2,7 @@
 //! stored clock, and a restore.
 
 use quorate_state_machine::apply::Response;
+use quorate_state_machine::changes::ChangeKind;
 use quorate_state_machine::elections::CANDIDATES_MAX;
 use quorate_state_machine::keys::Key;
 use quorate_state_machine::query::{Standing, standing};
@@ -223,12 +224,13 @@ pub(crate) fn count(world: &World, wanted: impl Fn(Key<'_>) -> bool) -> usize {
 
 #[test]
 fn a_heartbeat_stores_the_clock_and_wakes_nobody() {
-    for (put, topic) in [
-        ("register orders a h:1", Topic::service("orders")),
-        ("stand billing a", Topic::election("billing")),
+    for (put, topic, kind) in [
+        ("register orders a h:1", Topic::service("orders"), ChangeKind::Service),
+        ("stand billing a", Topic::election("billing"), ChangeKind::Election),
     ] {
         let mut world = world();
-        assert_eq!(run(&mut world, 0, put).topics, [topic]);
+        let topics = run(&mut world, 0, put).topics;
+        assert!(topics.len() == 2 && topics.contains(&topic) && topics.contains(&Topic::Changes(None, kind)));
         let beat = run(&mut world, 500, &format!("{put} ttl=200"));
         assert_eq!(
             (beat.revision, beat.topics, beat.touched),
@@ -236,7 +238,7 @@ fn a_heartbeat_stores_the_clock_and_wakes_nobody() {
         );
         let now = stands(&world);
         assert_eq!((now.elapsed_ms, now.next_expiry_ms), (500, Some(700)), "{put}");
-        assert_eq!(sweep(&mut world, 700), [topic]);
+        assert_eq!(sweep(&mut world, 700), topics);
         assert_eq!(count(&world, |key| matches!(key, Key::Expiry(_))), 0);
     }
 }

@@ -8,6 +8,7 @@ mod bus;
 mod consumers;
 mod costs;
 mod files;
+mod followers;
 mod format_1;
 mod line;
 mod locks;

@@ -128,7 +128,7 @@ fn tables() -> u128 {
     state_hash(&memory).unwrap()
 }
 
-fn read(folder: &Path) -> Vec<(String, Vec<Entry>)> {
+pub(crate) fn read(folder: &Path) -> Vec<(String, Vec<Entry>)> {
     let mut files: Vec<PathBuf> = std::fs::read_dir(folder)
         .unwrap()
         .map(|file| file.unwrap().path())

@@ -34,7 +34,7 @@ pub(crate) fn outcome(outcome: &Outcome, with_events: bool) -> Vec<String> {
         lines.extend(outcome.topics.iter().filter_map(|topic| match topic {
             Topic::Session(token) => Some(format!("wakes session {}", token.0[31])),
             // A hash tells a reader nothing.
-            Topic::Named(_) => None,
+            Topic::Named(_) | Topic::Changes(..) => None,
             other => Some(format!("wakes {other:?}")),
         }));
     }

@@ -1,0 +1,90 @@
+//! What wakes somebody who waits for some of the feed's changes. Writes that it does not want must cost it next to nothing.
+
+use super::{ChangeKind, Filter, Wanted, kind_in_room, plain_kind, room_of};
+use crate::apply::Outcome;
+use crate::consumers::{Queue, TAKE_LOOKS_MAX};
+use crate::event::Topic;
+use crate::query::{Ask, State};
+use crate::rejection::{Rejection, Stop};
+
+/// A follower of one room is also woken once in so many revisions, to move its position past the changes of other rooms.
+/// Otherwise its next change would lie behind a long stretch of the journal.
+pub(crate) const WAKE_EVERY: u64 = 4096;
+/// Odd, so that followers with neighbouring ids are woken by revisions that are far apart.
+const SPREAD: u64 = 1237;
+
+/// Asks for the topics that a follower of the feed must watch. It must ask again whenever one of them has woken it. For those
+/// who may read the feed or the queue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Follower {
+    Queue(Queue),
+    Feed(Wanted),
+}
+
+impl Ask for Follower {
+    type Answer = Vec<Topic>;
+
+    fn may_take_long(&self) -> bool {
+        false
+    }
+
+    fn check(&self) -> Result<(), Rejection> {
+        match self {
+            Follower::Queue(queue) => queue.check(),
+            Follower::Feed(wanted) => wanted.check(),
+        }
+    }
+
+    fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Vec<Topic>, Stop> {
+        match self {
+            Follower::Queue(queue) => {
+                let row = queue.find(read, who)?;
+                let mut topics = watched(&row.filter, row.id.0);
+                topics.push(Topic::queue(queue));
+                Ok(topics)
+            }
+            Follower::Feed(wanted) => {
+                who.check_bus()?;
+                let filter = wanted.clone().filter(read)?;
+                Ok(watched(&filter, filter.room.map_or(0, |room| room.0)))
+            }
+        }
+    }
+}
+
+fn watched(filter: &Filter, id: u64) -> Vec<Topic> {
+    let room = filter.room;
+    // The deletion of its room ends a hook or a poll, whatever kinds it wants.
+    let is_watched =
+        |kind: &&ChangeKind| filter.admits_kind(**kind) || (room.is_some() && **kind == ChangeKind::RoomDeleted);
+    let kinds = ChangeKind::ALL.iter().filter(is_watched);
+    // Only a follower of one room can skip the journal unread. Others are woken when one take's worth has been written.
+    let every = if room.is_some() {
+        WAKE_EVERY
+    } else {
+        TAKE_LOOKS_MAX as u64
+    };
+    let remainders = (id.wrapping_mul(SPREAD) % every..WAKE_EVERY).step_by(every as usize);
+    let changes = kinds.map(|kind| Topic::Changes(room, *kind));
+    changes.chain(remainders.map(Topic::Remainder)).collect()
+}
+
+/// The topics of a command's changes. Those of records, services and elections come from [`super::name`].
+pub(crate) fn topics(outcome: &Outcome) -> impl Iterator<Item = Topic> {
+    let events = outcome.events.iter().map(|event| {
+        let kind = plain_kind(event.touched()).unwrap_or_else(|| kind_in_room(&event.body));
+        (event.rev, Some(event.room), Some(kind))
+    });
+    let others = outcome
+        .touched
+        .iter()
+        .map(|&(rev, part)| (rev, room_of(part), plain_kind(part)));
+    events.chain(others).flat_map(|(rev, room, kind)| {
+        let anywhere = kind.map(|kind| Topic::Changes(None, kind));
+        let in_room = room.and(kind).map(|kind| Topic::Changes(room, kind));
+        [Some(Topic::Remainder(rev.0 % WAKE_EVERY)), anywhere, in_room]
+            .into_iter()
+            .flatten()
+    })
+}
