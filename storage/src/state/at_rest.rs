@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use quorate_state_machine::View;
 use rocksdb::DB;
 
+use super::gaps::Gaps;
 use super::pointer::Pointer;
-use super::rocks::{SnapshotView, read_applied};
+use super::rocks::read_applied;
 use super::rocks_options::copy_options;
+use super::snapshot_view::SnapshotView;
 use super::{Applied, SCRATCH};
 use crate::error::OpenError;
 use crate::framing;
@@ -28,7 +30,7 @@ pub fn look_at_copy<R>(dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) 
     framing::check(dir)?;
     let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| OpenError::rocks(dir, error))?;
     let applied = read_applied(&db).map_err(|error| OpenError::corrupt(dir.display().to_string(), error))?;
-    Ok(look(&SnapshotView::new(&db, None), &applied))
+    Ok(look(&SnapshotView::new(&db, &Gaps::default(), None), &applied))
 }
 
 /// Puts a copy of the state below `state_dir` into `to`, as the files of a checkpoint. Tables never change, so they are

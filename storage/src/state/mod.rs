@@ -6,7 +6,10 @@
 
 mod applied;
 mod at_rest;
+#[cfg(test)]
+mod costs;
 mod deleted;
+mod gaps;
 mod hash;
 mod memory;
 mod options;
@@ -15,6 +18,8 @@ mod pointer;
 mod read_cache;
 mod rocks;
 mod rocks_options;
+mod small_ranges;
+mod snapshot_view;
 mod stall;
 #[cfg(test)]
 mod tests;

@@ -30,8 +30,8 @@ pub(super) struct ReadCache {
     rows: Cache<Box<[u8]>, Row, Weigh>,
     /// By the hash of a key: no snapshot before this number has the last change.
     changed: Box<[AtomicU64]>,
-    /// The same for deleted ranges, of whatever keys: after one, each row is looked up once more. They are of users and rooms that are deleted,
-    /// and of redacted messages that were edited, pinned or reacted to before.
+    /// The same for deleted ranges, of whatever keys: after one, each row is looked up once more. Only large ones arrive here
+    /// (see [`super::small_ranges`]).
     range_deleted: AtomicU64,
 }
 

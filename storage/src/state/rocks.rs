@@ -16,22 +16,21 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-use quorate_state_machine::view::{Visitor, successor};
 use quorate_state_machine::{Change, Fatal, View};
 use rocksdb::checkpoint::Checkpoint;
-use rocksdb::{
-    BottommostLevelCompaction, Cache, CompactOptions, DB, DBPinnableSlice, Range, ReadOptions, ReadTier, Snapshot,
-    WriteBatch,
-};
+use rocksdb::{BottommostLevelCompaction, Cache, CompactOptions, DB, Range, Snapshot, WriteBatch};
 
-use super::deleted::{DeletedRanges, WORTHWHILE_BYTES};
+use super::deleted::{DeletedRanges, KeyRange, WORTHWHILE_BYTES};
+use super::gaps::Gaps;
 use super::hash::{self, StateHash};
 use super::pace::Load;
 use super::pointer::Pointer;
-use super::read_cache::{ReadCache, ReadCacheAt};
+use super::read_cache::ReadCache;
 use super::rocks_options::{copy_options, db_options, read_options};
+use super::snapshot_view::SnapshotView;
 use super::{
-    Applied, HashLater, StateOptions, StateStats, StateStore, USER_KEYS_FROM, applied, refuse_reserved, stall,
+    Applied, HashLater, StateOptions, StateStats, StateStore, USER_KEYS_FROM, applied, refuse_reserved, small_ranges,
+    stall,
 };
 use crate::aside::aside;
 use crate::error::{FatalHook, OpenError};
@@ -70,6 +69,7 @@ struct Generation {
     pointer: Pointer,
     /// Of this database's rows.
     read_cache: ReadCache,
+    gaps: Gaps,
     /// What was applied up to here is in tables. Held for an assignment.
     durable: Mutex<Option<LogId>>,
     /// Held for as short as a few ranges are copied. Those of before a restart are not known.
@@ -200,13 +200,17 @@ impl StateStore for RocksState {
     fn read<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
         self.shared.load.used(|| current.young_tables());
-        f(&SnapshotView::new(&current.db, Some(&current.read_cache)))
+        f(&SnapshotView::new(
+            &current.db,
+            &current.gaps,
+            Some(&current.read_cache),
+        ))
     }
 
     fn read_once<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         let current = self.current();
         self.shared.load.used(|| current.young_tables());
-        f(&SnapshotView::new(&current.db, None))
+        f(&SnapshotView::new(&current.db, &current.gaps, None))
     }
 
     fn applied(&self) -> Result<Applied, Fatal> {
@@ -217,16 +221,22 @@ impl StateStore for RocksState {
         self.current().pointer.installed
     }
 
-    fn write(&self, changes: Vec<Change>, applied: &Applied) -> Result<(), Fatal> {
+    fn write(&self, mut changes: Vec<Change>, applied: &Applied) -> Result<(), Fatal> {
         self.refuse_after_failure()?;
         refuse_reserved(&changes)?;
         let changing = self.shared.changing.lock().unwrap_or_else(PoisonError::into_inner);
         let current = self.current();
+        let ranges = deleted_ranges(&changes);
+        if !ranges.is_empty() {
+            let state = SnapshotView::new(&current.db, &current.gaps, None);
+            changes = aside(|| small_ranges::replace(&state, changes))?;
+        }
         // Snapshots are numbered by what was written before them.
         let next = current.db.latest_sequence_number() + 1;
         current.read_cache.will_change(&changes, next);
+        current.gaps.will_change(&changes, next);
         stall::write(&current.db, || batch_of(&changes, applied)).map_err(|error| self.fail("write", &error))?;
-        current.remember_deleted(changes);
+        current.remember_deleted(ranges);
         drop(changing);
         self.shared.load.used(|| current.young_tables());
         self.shared.writes.fetch_add(1, Ordering::Relaxed);
@@ -362,6 +372,7 @@ impl Generation {
             db,
             pointer,
             read_cache: ReadCache::new(),
+            gaps: Gaps::default(),
             durable: Mutex::new(durable),
             deleted: Mutex::default(),
             removal: Removal {
@@ -385,20 +396,9 @@ impl Generation {
         found.and_then(|number| number.parse().ok()).unwrap_or(0)
     }
 
-    fn remember_deleted(&self, changes: Vec<Change>) {
-        let mut ranges = changes
-            .into_iter()
-            .filter_map(|change| match change {
-                Change::DeleteRange { from, to } if from < to => Some((from, to)),
-                _ => None,
-            })
-            .peekable();
-        if ranges.peek().is_some() {
-            self.deleted
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .extend(ranges);
-        }
+    fn remember_deleted(&self, ranges: Vec<KeyRange>) {
+        let mut deleted = self.deleted.lock().unwrap_or_else(PoisonError::into_inner);
+        deleted.extend(ranges);
     }
 
     /// Compacts the deleted ranges that take space. Files that lie wholly inside a range could be
@@ -430,6 +430,14 @@ fn begin(db: &DB) -> Result<(), rocksdb::Error> {
         stall::write(db, || batch_of(&[], &Applied::default()))?;
     }
     db.flush()
+}
+
+fn deleted_ranges(changes: &[Change]) -> Vec<KeyRange> {
+    let range = |change: &Change| match change {
+        Change::DeleteRange { from, to } if from < to => Some((from.clone(), to.clone())),
+        _ => None,
+    };
+    changes.iter().filter_map(range).collect()
 }
 
 /// One write.
@@ -475,150 +483,6 @@ pub(super) fn fatal(error: &rocksdb::Error) -> Fatal {
     match error.kind() {
         rocksdb::ErrorKind::Corruption => Fatal::Corrupt(error.to_string()),
         _ => Fatal::Io(error.to_string()),
-    }
-}
-
-/// What apply and query see. What lies in memory is read at once, and what must be read from a file is read aside: a
-/// node has a thread or two for all that it does, and a disk may take its time.
-pub(super) struct SnapshotView<'a> {
-    db: &'a DB,
-    /// Of `snapshot`, for all lookups in memory. Before it: fields are dropped in this order.
-    options: ReadOptions,
-    snapshot: Snapshot<'a>,
-    cache: Option<ReadCacheAt<'a>>,
-}
-
-/// Pairs that are visited one after the other.
-struct Visit<'a, 'v> {
-    from: Vec<u8>,
-    to: Vec<u8>,
-    reverse: bool,
-    /// How many are still wanted.
-    limit: usize,
-    visit: &'a mut Visitor<'v>,
-}
-
-enum Walked {
-    ToTheEnd,
-    /// What comes next is on the disk only.
-    ToTheDisk,
-}
-
-impl<'a> SnapshotView<'a> {
-    pub(super) fn new(db: &'a DB, cache: Option<&'a ReadCache>) -> Self {
-        let snapshot = db.snapshot();
-        let options = options_at(&snapshot, ReadTier::BlockCache);
-        let cache = cache.map(|cache| cache.at(snapshot.sequence_number()));
-        Self {
-            db,
-            options,
-            snapshot,
-            cache,
-        }
-    }
-
-    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
-        match self.db.get_pinned_opt(key, &self.options) {
-            Err(error) if is_on_disk_only(&error) => aside(|| {
-                let options = options_at(&self.snapshot, ReadTier::All);
-                self.db.get_pinned_opt(key, &options)
-            }),
-            found => found,
-        }
-    }
-
-    /// Visits what is left, as far as it lies in this tier; what is left then begins behind what was visited.
-    fn walk(&self, left: &mut Visit<'_, '_>, tier: ReadTier) -> Result<Walked, Fatal> {
-        let mut options = options_at(&self.snapshot, tier);
-        options.set_iterate_lower_bound(left.from.as_slice());
-        options.set_iterate_upper_bound(left.to.as_slice());
-        let mut rows = self.db.raw_iterator_opt(options);
-        match left.reverse {
-            false => rows.seek_to_first(),
-            true => rows.seek_to_last(),
-        }
-        let mut last = None;
-        while let Some((key, value)) = rows.item() {
-            (left.visit)(key, value)?;
-            left.limit -= 1;
-            // The row behind the last one may lie in another block.
-            if left.limit == 0 {
-                return Ok(Walked::ToTheEnd);
-            }
-            let last = last.get_or_insert_with(Vec::new);
-            last.clear();
-            last.extend_from_slice(key);
-            match left.reverse {
-                false => rows.next(),
-                true => rows.prev(),
-            }
-        }
-        match (last, left.reverse) {
-            (None, _) => {}
-            (Some(last), false) => left.from = successor(&last),
-            (Some(last), true) => left.to = last,
-        }
-        match rows.status() {
-            Ok(()) => Ok(Walked::ToTheEnd),
-            Err(error) if is_on_disk_only(&error) => Ok(Walked::ToTheDisk),
-            Err(error) => Err(fatal(&error)),
-        }
-    }
-}
-
-fn options_at(snapshot: &Snapshot<'_>, tier: ReadTier) -> ReadOptions {
-    let mut options = read_options();
-    options.set_snapshot(snapshot);
-    options.set_read_tier(tier);
-    options
-}
-
-/// Whether it was asked for what lies in memory, and there is more on the disk.
-fn is_on_disk_only(error: &rocksdb::Error) -> bool {
-    error.kind() == rocksdb::ErrorKind::Incomplete
-}
-
-impl View for SnapshotView<'_> {
-    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal> {
-        let mut found = None;
-        self.look(key, &mut |value| {
-            found = Some(value.to_vec());
-            Ok(())
-        })?;
-        Ok(found)
-    }
-
-    fn look(&self, key: &[u8], look: &mut dyn FnMut(&[u8]) -> Result<(), Fatal>) -> Result<bool, Fatal> {
-        if key < USER_KEYS_FROM {
-            return Ok(false);
-        }
-        let mut show = |value: Option<&[u8]>| value.map_or(Ok(false), |value| look(value).map(|()| true));
-        if let Some(known) = self.cache.as_ref().and_then(|cache| cache.get(key)) {
-            return show(known.as_deref());
-        }
-        let found = self.find(key).map_err(|error| fatal(&error))?;
-        if let Some(cache) = &self.cache {
-            cache.keep(key, found.as_deref());
-        }
-        show(found.as_deref())
-    }
-
-    fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
-        let from = from.max(USER_KEYS_FROM);
-        if from >= to || limit == 0 {
-            return Ok(());
-        }
-        let mut left = Visit {
-            from: from.to_vec(),
-            to: to.to_vec(),
-            reverse,
-            limit,
-            visit,
-        };
-        if let Walked::ToTheDisk = self.walk(&mut left, ReadTier::BlockCache)? {
-            aside(|| self.walk(&mut left, ReadTier::All))?;
-        }
-        Ok(())
     }
 }
 

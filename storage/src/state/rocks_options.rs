@@ -12,6 +12,9 @@ use super::StateOptions;
 use super::pace::{self, Load, Pace};
 use crate::small_file;
 
+/// A memtable with so many range tombstones is flushed early, because each further one makes the next read sort them all.
+pub(super) const RANGES_IN_MEMORY_MAX: usize = 500;
+
 pub(super) fn read_options() -> ReadOptions {
     let mut options = ReadOptions::default();
     options.set_verify_checksums(true);
@@ -37,7 +40,10 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // A page of history lies in one or two blocks, and zstd has something to work with.
     tables.set_block_size(16 << 10);
 
-    let mut db = base_options();
+    // The crate has no setter for this option.
+    let mut db = base_options()
+        .get_options_from_string(format!("memtable_max_range_deletions={RANGES_IN_MEMORY_MAX}"))
+        .expect("RocksDB knows the option");
     db.create_if_missing(true);
     db.set_block_based_table_factory(&tables);
     db.set_write_buffer_size(options.write_buffer_bytes);

@@ -1,0 +1,251 @@
+//! The work of reads and writes does not grow with what was deleted before them, and jumping over deleted rows changes no answer.
+//!
+//! Work is the number of keys that RocksDB compares on the test's thread.
+
+use quorate_state_machine::{
+    Ask, Caller, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EntryMeta, Envelope, ListThreads, Memory,
+    Mentions, NewMessage, Overlay, Query, RaiseVersion, RoomKind, SendMessages, Seq, SpaceId, VERSION_MAX, apply,
+    journal, purges, query,
+};
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
+use rocksdb::perf::{PerfContext, PerfMetric};
+
+use super::tests::{applied, no_failure, put};
+use super::*;
+
+struct Store {
+    state: RocksState,
+    dir: tempfile::TempDir,
+}
+
+impl Store {
+    fn new() -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let state = RocksState::open(dir.path(), StateOptions::default(), no_failure()).unwrap();
+        let store = Self { state, dir };
+        // A search costs the logarithm of the number of rows. With these, that hardly changes during a test.
+        store.write((0..10_000).map(|number| put(&format!("p{number}"), "")));
+        store
+    }
+
+    fn write(&self, changes: impl IntoIterator<Item = Change>) {
+        self.state.write(changes.into_iter().collect(), &applied(1)).unwrap();
+    }
+
+    fn first(&self, reverse: bool) -> Option<Vec<u8>> {
+        let rows = self.state.read(|view| view.scan(b"q", b"r", reverse, 1).unwrap());
+        rows.into_iter().next().map(|(key, _)| key)
+    }
+
+    /// Applies one command as an entry of its own.
+    fn apply(&self, caller: Caller, command: impl Into<Command>) {
+        let envelope = Envelope {
+            space: SpaceId::MAIN,
+            caller,
+            request_id: String::new(),
+            idempotency: None,
+            conditions: Conditions::default(),
+            command: command.into(),
+        };
+        self.write(self.state.read_once(|view| {
+            let mut overlay = Overlay::new(view);
+            let outcome = apply(&mut overlay, EntryMeta::default(), envelope).unwrap();
+            assert!(outcome.response.is_ok(), "{:?}", outcome.response);
+            journal::record(&mut overlay, SpaceId::MAIN, &[outcome]).unwrap();
+            overlay.into_changes()
+        }));
+    }
+
+    fn ask<Q: Ask>(&self, question: Q) -> Q::Answer {
+        let mut asked = Query {
+            space: SpaceId::MAIN,
+            caller: Caller::Root,
+            question,
+        };
+        self.state.read(|view| query(view, &mut asked)).unwrap().answer.unwrap()
+    }
+
+    fn with_users() -> Self {
+        let store = Self::new();
+        store.apply(Caller::Root, RaiseVersion { to: VERSION_MAX });
+        for user in ["ida", "max"] {
+            let create = CreateUser {
+                user: user.to_owned(),
+                display_name: None,
+                email: None,
+                password_hash: None,
+                attributes: None,
+            };
+            store.apply(Caller::Root, create);
+        }
+        store
+    }
+
+    fn create_room(&self, room: &str) {
+        let create = CreateRoom {
+            room: room.to_owned(),
+            kind: RoomKind::Group,
+            title: None,
+            members: vec!["ida".to_owned(), "max".to_owned()],
+            attributes: None,
+        };
+        self.apply(Caller::Root, create);
+    }
+
+    /// The message mentions `max`.
+    fn send(&self, sender: &str, room: &str, thread: Option<Seq>) {
+        let mut message = NewMessage {
+            text: "hello".to_owned(),
+            ..NewMessage::default()
+        };
+        (message.thread.0, message.mentions.0) = (thread, Mentions::Users(vec!["max".to_owned()]));
+        let send = SendMessages {
+            room: room.to_owned(),
+            messages: vec![message],
+            batch: false,
+        };
+        self.apply(Caller::User(sender.to_owned()), send);
+    }
+}
+
+fn key(number: usize) -> String {
+    format!("q{number:06}")
+}
+
+fn delete(number: usize) -> Change {
+    let key = key(number).into_bytes();
+    Change::Delete { key }
+}
+
+fn delete_range(from: usize, to: usize) -> Change {
+    let (from, to) = (key(from).into_bytes(), key(to).into_bytes());
+    Change::DeleteRange { from, to }
+}
+
+/// Runs the step `10 * size` times. The last `size` steps may take at most twice the work of the first `size`.
+fn assert_flat(size: usize, mut step: impl FnMut(usize)) {
+    let compared = || PerfContext::default().metric(PerfMetric::UserKeyComparisonCount);
+    let mut work = Vec::new();
+    for part in 0..10 {
+        let before = compared();
+        (part * size..(part + 1) * size).for_each(&mut step);
+        work.push(compared() - before);
+    }
+    assert!(work[0] > 0 && work[9] <= 2 * work[0], "{work:?}");
+}
+
+#[test]
+fn a_queue_costs_the_same_however_much_has_left_it() {
+    for (reverse, length) in [(false, 0), (false, 20), (true, 0), (true, 20)] {
+        let store = Store::new();
+        let place = |number: usize| if reverse { 99_999 - number } else { number };
+        store.write((0..length).map(|number| put(&key(place(number)), "")));
+        assert_flat(200, |number| {
+            store.write([put(&key(place(number + length)), "")]);
+            assert_eq!(store.first(reverse), Some(key(place(number)).into_bytes()));
+            store.write([delete(place(number))]);
+            assert_eq!(store.first(reverse).is_some(), length > 0);
+        });
+    }
+}
+
+#[test]
+fn a_queue_costs_the_same_although_writes_overtake_every_reader() {
+    let store = Store::new();
+    assert_flat(200, |number| {
+        store.write([put(&key(number + 1), "")]);
+        store.state.read(|view| {
+            store.write([delete(number)]);
+            assert!(view.scan(b"q", b"r", false, 9).unwrap().len() <= 2);
+        });
+    });
+}
+
+/// A range that follows a put in its write is never deleted row by row.
+#[test]
+fn a_range_tombstone_costs_the_same_however_many_came_before() {
+    let store = Store::new();
+    assert_flat(rocks_options::RANGES_IN_MEMORY_MAX, |number| {
+        store.write([put("a", ""), delete_range(2 * number, 2 * number + 1)]);
+        store.state.read(|view| view.get(b"a").unwrap());
+    });
+}
+
+#[test]
+fn a_room_costs_the_same_however_many_were_deleted() {
+    let store = Store::with_users();
+    assert_flat(60, |number| {
+        let room = format!("room-{number}");
+        store.create_room(&room);
+        store.send("ida", &room, None);
+        store.apply(Caller::Root, DeleteRoom { room });
+        let task = store.state.read(|view| purges::next_task(view, SpaceId::MAIN, 10));
+        assert_eq!(task.unwrap(), None);
+    });
+    // Empty and small ranges have not filled the memtable with range tombstones.
+    let files = std::fs::read_dir(pointer::Pointer::FIRST.dir(store.dir.path())).unwrap();
+    let tables = files.filter(|file| file.as_ref().unwrap().path().extension().is_some_and(|it| it == "sst"));
+    assert_eq!(tables.count(), 1);
+}
+
+/// Each answer deletes the row of the one before, and each answer of `max` deletes a mention.
+#[test]
+fn a_thread_costs_the_same_however_long_it_is() {
+    let store = Store::with_users();
+    store.create_room("talk");
+    store.send("ida", "talk", None);
+    assert_flat(80, |_| {
+        store.send("ida", "talk", Some(Seq(1)));
+        store.send("max", "talk", Some(Seq(1)));
+        let (room, after, limit) = ("talk".to_owned(), None, 50);
+        assert_eq!(store.ask(ListThreads { room, after, limit }).items.len(), 1);
+    });
+}
+
+/// Readers keep their snapshots while writes and other readers go on.
+#[test]
+fn every_snapshot_finds_its_own_rows() {
+    const KEYS: usize = 600;
+
+    fn write(store: &Store, model: &mut Memory, random: &mut StdRng) {
+        let mut changes = Vec::new();
+        for _ in 0..random.random_range(1..4) {
+            let from = random.random_range(0..KEYS);
+            let to = KEYS.min(from + random.random_range(0..300));
+            match random.random_range(0..8) {
+                0 => changes.extend((from..to).map(|number| put(&key(number), "many"))),
+                1 | 2 => changes.extend((from..to).map(delete)),
+                3 | 4 => changes.push(delete_range(from, to)),
+                _ => changes.push(put(&key(from), "one")),
+            }
+        }
+        model.write(changes.clone());
+        store.write(changes);
+    }
+
+    fn read(store: &Store, model: &mut Memory, random: &mut StdRng, depth: u32) {
+        let expected = model.snapshot();
+        store.state.read(|view| {
+            for _ in 0..6 {
+                match random.random_range(0..6) {
+                    0 => write(store, model, random),
+                    1 if depth > 0 => read(store, model, random, depth - 1),
+                    _ => {}
+                }
+                let [from, to] = [0..KEYS / 2, 0..2 * KEYS].map(|range| key(random.random_range(range)));
+                let (reverse, limit) = (random.random(), [1, 3, KEYS][random.random_range(0..3)]);
+                let scan = |view: &dyn View| view.scan(from.as_bytes(), to.as_bytes(), reverse, limit).unwrap();
+                assert!(scan(view) == scan(&expected), "{from} {to} {reverse} {limit}");
+            }
+        });
+    }
+
+    let (store, mut model, mut random) = (Store::new(), Memory::new(), StdRng::seed_from_u64(44));
+    for round in 1..=100 {
+        read(&store, &mut model, &mut random, 2);
+        if round % 30 == 0 {
+            store.state.sync().unwrap();
+        }
+    }
+}

@@ -1,0 +1,40 @@
+//! Deletes small ranges row by row.
+//!
+//! After each new range tombstone, the next read sorts all range tombstones of the memtable again. A deleted room is about
+//! twenty ranges, and most of them are empty or small. Tombstones of single rows have no such cost.
+
+use quorate_state_machine::{Change, Fatal, View};
+
+/// A range with more rows stays a range.
+const ROWS_MAX: usize = 128;
+/// Of all ranges of one write. Further ranges stay ranges, unless they are empty.
+const ROWS_OF_A_WRITE_MAX: usize = 8192;
+
+/// Changes that have the same effect on `state`, with fewer ranges.
+pub(super) fn replace(state: &dyn View, changes: Vec<Change>) -> Result<Vec<Change>, Fatal> {
+    let mut replaced = Vec::with_capacity(changes.len());
+    let (mut rows_left, mut has_put) = (ROWS_OF_A_WRITE_MAX, false);
+    for change in changes {
+        has_put |= matches!(change, Change::Put { .. });
+        match change {
+            // `state` lacks the rows that this write has put. Apply writes its ranges first.
+            Change::DeleteRange { from, to } if !has_put => {
+                let (rows_max, mut keys) = (ROWS_MAX.min(rows_left), Vec::new());
+                state.visit(&from, &to, false, rows_max + 1, &mut |key, _| {
+                    keys.push(key.to_vec());
+                    Ok(())
+                })?;
+                if keys.len() <= rows_max {
+                    rows_left -= keys.len();
+                    replaced.extend(keys.into_iter().map(|key| Change::Delete { key }));
+                } else {
+                    // From its first row, so that the trims of a queue do not overlap each other.
+                    let from = keys.swap_remove(0);
+                    replaced.push(Change::DeleteRange { from, to });
+                }
+            }
+            other => replaced.push(other),
+        }
+    }
+    Ok(replaced)
+}

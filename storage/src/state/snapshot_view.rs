@@ -1,0 +1,213 @@
+//! What apply and query see of the state on a disk.
+//!
+//! What lies in memory is read at once, and what must be read from a file is read aside: a node has a thread or two for all
+//! that it does, and a disk may take its time. Scans jump over the [gaps](super::gaps) that deleted rows have left.
+
+use quorate_state_machine::view::{Visitor, successor};
+use quorate_state_machine::{Fatal, View};
+use rocksdb::perf::{PerfContext, PerfMetric};
+use rocksdb::{DB, DBPinnableSlice, ReadOptions, ReadTier, Snapshot};
+
+use super::USER_KEYS_FROM;
+use super::gaps::{Gaps, TOMBSTONES_MIN};
+use super::read_cache::{ReadCache, ReadCacheAt};
+use super::rocks::fatal;
+use super::rocks_options::read_options;
+use crate::aside::aside;
+
+/// A scan that jumps over more gaps between two rows has them joined.
+const JUMPS_MAX: u32 = 2;
+
+pub(super) struct SnapshotView<'a> {
+    db: &'a DB,
+    /// Of `snapshot`, for all lookups in memory. Before it: fields are dropped in this order.
+    options: ReadOptions,
+    snapshot: Snapshot<'a>,
+    /// The sequence number of `snapshot`.
+    moment: u64,
+    gaps: &'a Gaps,
+    cache: Option<ReadCacheAt<'a>>,
+}
+
+/// A scan under way.
+struct Scan<'a, 'v> {
+    reverse: bool,
+    /// How many rows are still wanted.
+    limit: usize,
+    visit: &'a mut Visitor<'v>,
+    /// The bound that excludes the rows visited so far: a lower one, or in reverse an upper one.
+    edge: Vec<u8>,
+    /// What it has passed since `edge`.
+    tombstones: u64,
+    jumps: u32,
+}
+
+enum Walked {
+    ToTheEnd,
+    /// What comes next is on the disk only.
+    ToTheDisk,
+}
+
+impl<'a> SnapshotView<'a> {
+    pub(super) fn new(db: &'a DB, gaps: &'a Gaps, cache: Option<&'a ReadCache>) -> Self {
+        let snapshot = db.snapshot();
+        let moment = snapshot.sequence_number();
+        Self {
+            db,
+            options: options_at(&snapshot, ReadTier::BlockCache),
+            snapshot,
+            moment,
+            gaps,
+            cache: cache.map(|cache| cache.at(moment)),
+        }
+    }
+
+    fn find(&self, key: &[u8]) -> Result<Option<DBPinnableSlice<'_>>, rocksdb::Error> {
+        match self.db.get_pinned_opt(key, &self.options) {
+            Err(error) if is_on_disk_only(&error) => aside(|| {
+                let options = options_at(&self.snapshot, ReadTier::All);
+                self.db.get_pinned_opt(key, &options)
+            }),
+            found => found,
+        }
+    }
+
+    /// Visits the rows between these keys.
+    fn walk(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8]) -> Result<(), Fatal> {
+        if let Walked::ToTheDisk = self.walk_tier(scan, from, to, ReadTier::BlockCache)? {
+            aside(|| self.walk_tier(scan, from, to, ReadTier::All))?;
+        }
+        Ok(())
+    }
+
+    /// Visits those that it has not visited yet, as far as they lie in this tier.
+    fn walk_tier(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8], tier: ReadTier) -> Result<Walked, Fatal> {
+        let (from, to) = match scan.reverse {
+            false => (from.max(scan.edge.as_slice()), to),
+            true => (from, to.min(scan.edge.as_slice())),
+        };
+        if from >= to {
+            return Ok(Walked::ToTheEnd);
+        }
+        let mut options = options_at(&self.snapshot, tier);
+        options.set_iterate_lower_bound(from);
+        options.set_iterate_upper_bound(to);
+        let mut rows = self.db.raw_iterator_opt(options);
+        // RocksDB counts for each thread.
+        let counters = PerfContext::default();
+        let tombstones = || counters.metric(PerfMetric::InternalDeleteSkippedCount);
+        let mut before = tombstones();
+        match scan.reverse {
+            false => rows.seek_to_first(),
+            true => rows.seek_to_last(),
+        }
+        loop {
+            scan.tombstones += tombstones().saturating_sub(before);
+            let Some((key, value)) = rows.item() else { break };
+            self.arrive(scan, key);
+            (scan.visit)(key, value)?;
+            scan.limit -= 1;
+            // The row behind the last one may lie in another block.
+            if scan.limit == 0 {
+                return Ok(Walked::ToTheEnd);
+            }
+            before = tombstones();
+            match scan.reverse {
+                false => rows.next(),
+                true => rows.prev(),
+            }
+        }
+        match rows.status() {
+            Ok(()) => Ok(Walked::ToTheEnd),
+            Err(error) if is_on_disk_only(&error) => Ok(Walked::ToTheDisk),
+            Err(error) => Err(fatal(&error)),
+        }
+    }
+
+    /// Moves the scan's edge behind this key. There is no row between the two.
+    fn arrive(&self, scan: &mut Scan<'_, '_>, key: &[u8]) {
+        if scan.tombstones >= TOMBSTONES_MIN || scan.jumps > JUMPS_MAX {
+            let (from, to) = match scan.reverse {
+                false => (scan.edge.clone(), key),
+                true => (successor(key), scan.edge.as_slice()),
+            };
+            self.gaps.found_empty(&from, to, scan.tombstones, self.moment);
+        }
+        (scan.tombstones, scan.jumps) = (0, 0);
+        scan.edge.clear();
+        scan.edge.extend_from_slice(key);
+        if !scan.reverse {
+            scan.edge.push(0);
+        }
+    }
+}
+
+fn options_at(snapshot: &Snapshot<'_>, tier: ReadTier) -> ReadOptions {
+    let mut options = read_options();
+    options.set_snapshot(snapshot);
+    options.set_read_tier(tier);
+    options
+}
+
+/// Whether it was asked for what lies in memory, and there is more on the disk.
+fn is_on_disk_only(error: &rocksdb::Error) -> bool {
+    error.kind() == rocksdb::ErrorKind::Incomplete
+}
+
+impl View for SnapshotView<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal> {
+        let mut found = None;
+        self.look(key, &mut |value| {
+            found = Some(value.to_vec());
+            Ok(())
+        })?;
+        Ok(found)
+    }
+
+    fn look(&self, key: &[u8], look: &mut dyn FnMut(&[u8]) -> Result<(), Fatal>) -> Result<bool, Fatal> {
+        if key < USER_KEYS_FROM {
+            return Ok(false);
+        }
+        let mut show = |value: Option<&[u8]>| value.map_or(Ok(false), |value| look(value).map(|()| true));
+        if let Some(known) = self.cache.as_ref().and_then(|cache| cache.get(key)) {
+            return show(known.as_deref());
+        }
+        let found = self.find(key).map_err(|error| fatal(&error))?;
+        if let Some(cache) = &self.cache {
+            cache.keep(key, found.as_deref());
+        }
+        show(found.as_deref())
+    }
+
+    fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
+        let from = from.max(USER_KEYS_FROM);
+        let mut scan = Scan {
+            reverse,
+            limit,
+            visit,
+            edge: if reverse { to } else { from }.to_vec(),
+            tombstones: 0,
+            jumps: 0,
+        };
+        // What is left to scan.
+        let (mut low, mut high) = (from.to_vec(), to.to_vec());
+        while low < high && scan.limit > 0 {
+            let Some((start, end)) = self.gaps.nearest(&low, &high, reverse, self.moment) else {
+                self.walk(&mut scan, &low, &high)?;
+                break;
+            };
+            if reverse {
+                self.walk(&mut scan, &end, &high)?;
+                high = start;
+            } else {
+                self.walk(&mut scan, &low, &start)?;
+                low = end;
+            }
+            scan.jumps += 1;
+        }
+        if scan.limit > 0 {
+            self.arrive(&mut scan, if reverse { from } else { to });
+        }
+        Ok(())
+    }
+}
