@@ -103,7 +103,7 @@ impl Accounts {
 
     /// Whose token it is, as far as this node can tell alone.
     fn holder(&self, token: &str) -> Option<Caller> {
-        if self.root_token.as_ref().is_some_and(|root| root.is(token)) {
+        if self.root_token.as_ref().is_some_and(|root| root.accepts(token)) {
             return Some(Caller::Root);
         }
         token::has_form(token).then(|| Caller::Session(token::hash(token)))

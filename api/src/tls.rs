@@ -17,9 +17,9 @@ use std::time::Duration;
 use prometheus::{IntCounterVec, IntGaugeVec, Opts, Registry};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-pub use certificate::{Facts, certified, facts, facts_of_chain};
+pub use certificate::{Facts, certified, facts, facts_of_chain, for_clients};
 pub use door::ServerTls;
-pub use live::{Live, Made};
+pub use live::{ENDS_SOON_S, Live, Made};
 
 /// How a connection begins that is to be encrypted: the record of a handshake. Neither HTTP nor what nodes speak
 /// begins so.
@@ -40,6 +40,7 @@ pub struct KeyFiles {
 pub struct TlsMetrics {
     expires: IntGaugeVec,
     rejected: IntGaugeVec,
+    authorities: IntGaugeVec,
     plain: IntCounterVec,
 }
 
@@ -71,8 +72,18 @@ impl TlsMetrics {
                 "quorate_tls_files_rejected",
                 "1: the certificate's files have changed and cannot be used; the node goes on with the earlier ones.",
             ),
+            authorities: gauge(
+                "quorate_tls_authorities",
+                "How many authorities (CAs) the node trusts: more than usual while the authority is changed.",
+            ),
             plain,
         }
+    }
+
+    /// The node now trusts so many authorities on this port.
+    pub fn set_authorities(&self, port: &str, count: usize) {
+        let count = i64::try_from(count).unwrap_or(i64::MAX);
+        self.authorities.with_label_values(&[port]).set(count);
     }
 
     /// A connection came about without TLS, which is permitted for now.

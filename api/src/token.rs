@@ -1,9 +1,12 @@
 //! Bearer tokens. A token is told once, to whoever signed in; what the log, the state and this node's memory
 //! hold of it is its hash. A token has 256 bits of chance, so a fast hash is enough: nobody can try them all.
 
+use std::sync::Arc;
+
 use blake2::digest::CtOutput;
 use blake2::{Blake2b256, Digest};
 use quorate_state_machine::TokenHash;
+use tokio::sync::watch;
 
 /// Says what it is, to people and to programs that look for secrets where none should be.
 const PREFIX: &str = "qst_";
@@ -54,12 +57,14 @@ pub(crate) fn hex_of(words: &[&str]) -> String {
     hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The administrator's token, the same on all nodes. It is no session: it is in no log, never expires, and is
-/// changed with the nodes' settings.
+/// The administrator's token, the same on all nodes. It is no session: it is in no log and never expires. While the node
+/// serves, [`RootToken::accept_only`] lets other tokens count beside it or in its place.
 #[derive(Clone)]
 pub struct RootToken {
     text: String,
     hash: CtOutput<Blake2b256>,
+    /// The hashes of the tokens that count now. All clones share them.
+    accepted: Arc<watch::Sender<Vec<CtOutput<Blake2b256>>>>,
 }
 
 /// Visible characters of a root token: as much chance as a session's, in base64.
@@ -79,20 +84,38 @@ impl RootToken {
                 text.len()
             ));
         }
+        let hash = CtOutput::new(Blake2b256::digest(text));
         Ok(Self {
-            hash: CtOutput::new(Blake2b256::digest(text)),
+            accepted: Arc::new(watch::Sender::new(vec![hash.clone()])),
+            hash,
             text: text.to_owned(),
         })
     }
 
-    /// For a node that asks another one as root.
+    /// The text that it was made with, for a node that asks another one as root when it starts.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Takes the same time for every token of a length.
-    pub(crate) fn is(&self, token: &str) -> bool {
-        CtOutput::new(Blake2b256::digest(token)) == self.hash
+    /// From now on exactly these tokens count, for this value and all its clones.
+    pub fn accept_only(&self, tokens: &[RootToken]) {
+        self.accepted
+            .send_replace(tokens.iter().map(|token| token.hash.clone()).collect());
+    }
+
+    /// Whether this token counts now. The time that it takes says nothing about the tokens that count.
+    pub fn accepts(&self, token: &str) -> bool {
+        let hash = CtOutput::new(Blake2b256::digest(token));
+        self.accepted.borrow().contains(&hash)
+    }
+
+    /// Ends when this token does not count any more. It ends what was opened with the token, such as a stream.
+    pub fn withdrawn(&self, token: &str) -> impl Future<Output = ()> + Send + use<> {
+        let (hash, accepted) = (CtOutput::new(Blake2b256::digest(token)), Arc::clone(&self.accepted));
+        async move {
+            // This future holds the sender, so the wait cannot fail.
+            let _ = accepted.subscribe().wait_for(|all| !all.contains(&hash)).await;
+        }
     }
 }
 
@@ -141,10 +164,32 @@ mod tests {
     }
 
     #[test]
+    fn root_tokens_are_replaced_for_all_clones_with_a_time_in_which_both_count() {
+        use futures::FutureExt;
+
+        let [old, new] = ["o", "n"].map(|letter| RootToken::new(&letter.repeat(32)).unwrap());
+        let node = old.clone();
+        let counting = || [&old, &new].map(|token| node.accepts(token.text()));
+        assert_eq!(counting(), [true, false]);
+        old.accept_only(&[old.clone(), new.clone()]);
+        assert_eq!(counting(), [true, true]);
+        let mut ends = [&old, &new].map(|token| Box::pin(node.withdrawn(token.text())));
+        assert!(ends.iter_mut().all(|end| end.now_or_never().is_none()));
+        old.accept_only(std::slice::from_ref(&new));
+        assert_eq!(counting(), [false, true]);
+        assert_eq!(ends.map(|end| end.now_or_never().is_some()), [true, false]);
+    }
+
+    #[test]
     fn a_root_token_is_long_visible_and_never_shown() {
         let text = "0123456789abcdef0123456789abcdef";
         let token = RootToken::new(text).unwrap();
-        assert!(token.is(text) && !token.is("") && !token.is(&text[1..]) && !token.is(&text.to_uppercase()));
+        assert!(
+            token.accepts(text)
+                && !token.accepts("")
+                && !token.accepts(&text[1..])
+                && !token.accepts(&text.to_uppercase())
+        );
         assert_eq!(format!("{token:?}"), "RootToken(…)");
         for text in [
             "",

@@ -1,7 +1,6 @@
 //! Whom a node trusts when it asks others at their client URLs: to join a cluster, and to see who answers there.
 
-use anyhow::Context;
-use quorate_client::Trust;
+use quorate_client::{Trust, secret};
 
 use crate::config::Tls;
 
@@ -13,8 +12,8 @@ use crate::config::Tls;
 pub fn trust(tls: &Tls) -> anyhow::Result<Trust> {
     let mut authorities = Vec::new();
     for file in tls.ca_file.iter().chain(tls.peer.iter().map(|peer| &peer.ca)) {
-        let read = std::fs::read(file).with_context(|| format!("failed to read {}", file.display()))?;
-        authorities.extend(read);
+        let read = secret::read(file).map_err(anyhow::Error::msg)?;
+        authorities.extend_from_slice(&secret::decoded(&read));
         authorities.push(b'\n');
     }
     Ok(Trust::system_and(&authorities)?)

@@ -29,6 +29,7 @@ mod node_at;
 mod path;
 mod reading;
 mod route;
+pub mod secret;
 mod signature;
 mod socket;
 mod sse;

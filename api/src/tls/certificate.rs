@@ -7,6 +7,8 @@ use rustls::sign::CertifiedKey;
 use x509_parser::extensions::GeneralName;
 use x509_parser::parse_x509_certificate;
 
+use super::live::{Made, now_s};
+
 /// What is needed of a certificate beside what TLS itself checks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Facts {
@@ -19,7 +21,7 @@ pub struct Facts {
 
 impl Facts {
     /// Why nobody takes it at this time.
-    pub(super) fn flaw_at(&self, now_s: i64) -> Option<String> {
+    fn flaw_at(&self, now_s: i64) -> Option<String> {
         if now_s < self.begins_s {
             return Some("the certificate is not valid yet: is a clock wrong?".to_owned());
         }
@@ -56,6 +58,20 @@ pub fn facts_of_chain(chain: &[CertificateDer<'_>]) -> Result<Facts, String> {
     Ok(Facts {
         expires_s: expires_s.unwrap_or(first.expires_s),
         ..first
+    })
+}
+
+/// What the client port shows, out of the contents of the two files.
+///
+/// # Errors
+/// As [`certified`] and [`facts`].
+pub fn for_clients(cert: &[u8], key: &[u8]) -> Result<Made<CertifiedKey>, String> {
+    let value = certified(cert, key)?;
+    Ok(Made {
+        expires_s: facts_of_chain(&value.cert)?.expires_s,
+        // Only its own dates: a client may trust it without the rest of the file.
+        flaw: facts(&value.cert[0])?.flaw_at(now_s()),
+        value,
     })
 }
 

@@ -16,8 +16,7 @@ use tokio_rustls::LazyConfigAcceptor;
 use tokio_rustls::server::TlsStream;
 use tokio_util::either::Either;
 
-use super::live::now_s;
-use super::{FIRST_BYTE, KeyFiles, Live, Made, TlsMetrics, certified, facts, facts_of_chain, part};
+use super::{FIRST_BYTE, KeyFiles, Live, TlsMetrics, for_clients, part};
 use crate::stall::WatchedWrites;
 
 /// What is kept of an answer, encrypted and not, until the client takes it: as much as a record has, twice. It bounds what
@@ -63,15 +62,7 @@ impl ServerTls {
     /// Outside a Tokio runtime.
     pub fn open(files: &KeyFiles, optional: bool, metrics: TlsMetrics) -> Result<Self, String> {
         let paths = vec![files.cert.clone(), files.key.clone()];
-        let certificate = Live::open(PORT, paths, metrics.clone(), |files| {
-            let value = certified(&files[0], &files[1])?;
-            Ok(Made {
-                expires_s: facts_of_chain(&value.cert)?.expires_s,
-                // Only its own dates: a client may trust it without the rest of the file.
-                flaw: facts(&value.cert[0])?.flaw_at(now_s()),
-                value,
-            })
-        })?;
+        let certificate = Live::open(PORT, paths, metrics.clone(), |files| for_clients(&files[0], &files[1]))?;
         certificate.keep_current()?;
         let failed = |error: rustls::Error| error.to_string();
         let mut config = ServerConfig::builder_with_provider(provider())

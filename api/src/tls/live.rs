@@ -3,11 +3,11 @@
 //! The files are read again and again and compared. So it does not matter how a tool replaces them: by writing, by
 //! renaming another file over them, or by swapping a symbolic link somewhere on their path.
 
-use std::io::Read;
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, RwLock};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, OnceLock, RwLock};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use quorate_client::secret;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::TlsMetrics;
@@ -16,10 +16,8 @@ use super::TlsMetrics;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Tools replace a certificate and its key one after the other: what is wrong only at one look is not said.
 const LOOKS_BEFORE_WARNING: u32 = 2;
-/// A certificate has some KiB. More is another file, named by mistake.
-const FILE_BYTES_MAX: u64 = 1 << 20;
 /// So long before its end, a certificate is spoken of each day.
-const ENDS_SOON_S: i64 = 14 * DAY_S;
+pub const ENDS_SOON_S: i64 = 14 * DAY_S;
 const DAY_S: i64 = 24 * 3600;
 const SAY_AGAIN: Duration = Duration::from_secs(24 * 3600);
 
@@ -34,6 +32,8 @@ pub struct Made<T> {
 
 type Make<T> = dyn Fn(&[Vec<u8>]) -> Result<Made<T>, String> + Send + Sync;
 
+type OnChange<T> = dyn Fn(&T) + Send + Sync;
+
 pub struct Live<T> {
     /// For logs and metrics.
     port: &'static str,
@@ -44,6 +44,7 @@ pub struct Live<T> {
     /// Of the one who looks.
     seen: Mutex<Seen>,
     metrics: TlsMetrics,
+    on_change: OnceLock<Box<OnChange<T>>>,
 }
 
 struct Seen {
@@ -98,7 +99,13 @@ impl<T: Send + Sync + 'static> Live<T> {
             }),
             files,
             metrics,
+            on_change: OnceLock::new(),
         }))
+    }
+
+    /// Shows what is in use now, and each replacement once it is in use. Call it once, before [`Live::keep_current`].
+    pub fn observe(&self, show: impl Fn(&T) + Send + Sync + 'static) {
+        self.on_change.get_or_init(|| Box::new(show))(&self.get());
     }
 
     pub fn get(&self) -> Arc<T> {
@@ -157,10 +164,13 @@ impl<T: Send + Sync + 'static> Live<T> {
                     };
                     self.metrics.expires.with_label_values(&[self.port]).set(made.expires_s);
                     self.reject(0);
+                    if let Some(show) = self.on_change.get() {
+                        show(&self.get());
+                    }
                     tracing::info!(
                         port = self.port,
                         days = days_left(made.expires_s),
-                        "the certificate has changed: new connections get the new one"
+                        "the certificate's files have changed: new connections use the new ones"
                     );
                 }
                 Err(why) => {
@@ -213,21 +223,7 @@ fn listed(files: &[PathBuf]) -> String {
 }
 
 fn read(files: &[PathBuf]) -> Result<Vec<Vec<u8>>, String> {
-    let read = files
-        .iter()
-        .map(|file| read_one(file).map_err(|error| format!("failed to read {}: {error}", file.display())));
-    read.collect()
-}
-
-fn read_one(file: &Path) -> std::io::Result<Vec<u8>> {
-    let mut content = Vec::new();
-    std::fs::File::open(file)?
-        .take(FILE_BYTES_MAX + 1)
-        .read_to_end(&mut content)?;
-    match content.len() as u64 > FILE_BYTES_MAX {
-        true => Err(std::io::Error::other("it is too large for a certificate")),
-        false => Ok(content),
-    }
+    files.iter().map(|file| secret::read(file)).collect()
 }
 
 fn hash(contents: &Result<Vec<Vec<u8>>, String>) -> u128 {

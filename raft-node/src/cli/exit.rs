@@ -3,7 +3,9 @@
 
 use std::process::ExitCode;
 
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use quorate_client::Error;
+use quorate_client::secret::{could_be_secret, redact, redact_quoted};
 use quorate_client::wire::Problem;
 use raft_node::tasks::tell_last;
 
@@ -188,7 +190,7 @@ impl Failure {
                 }
             };
             // Whoever does not read it has the exit code.
-            tell_last(line);
+            tell_last(redact(&line).into_owned());
         }
         ExitCode::from(self.code())
     }
@@ -202,13 +204,50 @@ pub(crate) fn usage(error: &clap::Error) -> ExitCode {
     }
     // Not `args()`, which panics when an argument is not UTF-8: that may be the very mistake.
     let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
-    if wants_json(args, std::env::var("QUORATE_OUTPUT").ok()) {
-        let text = error.to_string();
+    let args: Vec<String> = args.collect();
+    let text = without_secrets(error, &args);
+    if wants_json(args.into_iter(), std::env::var("QUORATE_OUTPUT").ok()) {
         let first = text.lines().next().unwrap_or_default().trim_start_matches("error: ");
         return Failure::Usage(first.to_owned()).report(&Output::new(Format::Json));
     }
-    let _ = error.print();
+    match text == error.to_string() {
+        // In colour.
+        true => drop(error.print()),
+        false => tell_last(text.trim_end().to_owned()),
+    }
     ExitCode::from(USAGE)
+}
+
+/// clap quotes what it refuses, and that may be a secret in the wrong place.
+fn without_secrets(error: &clap::Error, args: &[String]) -> String {
+    let context = |kind| match error.get(kind) {
+        Some(ContextValue::String(text)) => text.as_str(),
+        _ => "",
+    };
+    let (refused, is_surplus) = match error.kind() {
+        ErrorKind::UnknownArgument => {
+            let argument = context(ContextKind::InvalidArg);
+            (argument, !argument.starts_with("--"))
+        }
+        ErrorKind::InvalidSubcommand => (context(ContextKind::InvalidSubcommand), false),
+        kind => (context(ContextKind::InvalidValue), kind == ErrorKind::TooManyValues),
+    };
+    // A password can look like anything.
+    let takes_password = args.iter().any(|arg| arg == "login" || arg.contains("password"));
+    let is_secret = could_be_secret(refused)
+        || (is_surplus && takes_password)
+        || context(ContextKind::InvalidArg).starts_with("--web-push ");
+    let mut text = error.to_string();
+    if is_secret && !refused.is_empty() {
+        for quoted in [
+            format!("'{refused}'"),
+            format!("'-- {refused}'"),
+            format!("{refused:?}"),
+        ] {
+            text = text.replace(&quoted, "'[redacted]'");
+        }
+    }
+    redact_quoted(&text)
 }
 
 /// Whether a line that could not be parsed asked for JSON.

@@ -2,11 +2,12 @@
 //! pipe, a journal that hangs) would otherwise hold up requests and heartbeats; so what does not fit is dropped, and counted.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
-use std::io::IsTerminal;
+use std::io::{IsTerminal, Write};
 use std::panic::{self, PanicHookInfo};
 use std::thread;
 use std::time::Duration;
 
+use quorate_client::secret::redact;
 use raft_node::tasks::wait_at_most;
 use serde::Deserialize;
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};
@@ -38,15 +39,14 @@ pub(super) struct Logging {
 
 impl Logging {
     pub(super) fn start(format: Option<LogFormat>, filter: Option<&str>) -> Result<Self, Failure> {
-        let filter = EnvFilter::try_new(filter.unwrap_or(FILTER))
-            .map_err(|error| Failure::Usage(format!("log-filter: {error}")))?;
+        let filter = parse_filter(filter).map_err(Failure::Usage)?;
         let on_terminal = std::io::stderr().is_terminal();
         let format = format.unwrap_or(if on_terminal { LogFormat::Text } else { LogFormat::Json });
         let (lines, writer) = NonBlockingBuilder::default()
             .lossy(true)
             .buffered_lines_limit(WAITING_LINES_MAX)
             .thread_name("log-lines")
-            .finish(std::io::stderr());
+            .finish(Redacting(std::io::stderr()));
         let dropped = lines.error_counter();
         let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(lines);
         match format {
@@ -76,6 +76,24 @@ impl Drop for Logging {
     }
 }
 
+pub(super) fn parse_filter(filter: Option<&str>) -> Result<EnvFilter, String> {
+    EnvFilter::try_new(filter.unwrap_or(FILTER)).map_err(|error| format!("log-filter: {error}"))
+}
+
+/// Removes secrets that a library or a URL has brought into a line. Each write is one whole line.
+struct Redacting<W>(W);
+
+impl<W: Write> Write for Redacting<W> {
+    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
+        self.0.write_all(redact(&String::from_utf8_lossy(line)).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        self.0.flush()
+    }
+}
+
 /// A line like the others. The hook that Rust has would write to standard error itself, and may wait there forever.
 fn log_panic(panic: &PanicHookInfo<'_>) {
     let thread = thread::current();
@@ -90,7 +108,6 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
     use std::sync::{Arc, Mutex};
 
     use super::*;
@@ -107,6 +124,20 @@ mod tests {
         fn flush(&mut self) -> std::io::Result<()> {
             Ok(())
         }
+    }
+
+    #[test]
+    fn a_line_loses_its_secrets_and_stays_json() {
+        let error = format!(
+            "{:?} and {:?}",
+            "https://ada:tea@a.example", "-----BEGIN PRIVATE KEY-----\ntea"
+        );
+        let mut lines = Redacting(Vec::new());
+        let line = serde_json::json!({ "error": error }).to_string();
+        lines.write_all(line.as_bytes()).expect("memory takes it");
+        let line: serde_json::Value = serde_json::from_slice(&lines.0).expect("one line of JSON");
+        let error = line["error"].as_str().expect("a text");
+        assert!(error.contains("a.example") && !error.contains("tea"), "{error}");
     }
 
     #[test]

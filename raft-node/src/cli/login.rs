@@ -1,7 +1,7 @@
 //! `quorate login` and `quorate logout`.
 
-use quorate_client::Client;
 use quorate_client::wire::NewSession;
+use quorate_client::{Client, Error};
 
 use super::exit::Failure;
 use super::output::Output;
@@ -31,12 +31,15 @@ pub(crate) struct Login {
 impl Login {
     /// Prints the token, or the whole answer as JSON.
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
-        let session = NewSession {
-            user: self.user,
-            password: password::read()?,
-            device: self.device,
+        let password = password::read()?;
+        let sign_in = async |password| {
+            let (user, device) = (self.user.clone(), self.device.clone());
+            client.sign_in(&NewSession { user, password, device }).await
         };
-        let session = client.sign_in(&session).await?;
+        let session = match (sign_in(password.text).await, password.with_mark) {
+            (Err(Error::Refused(problem)), Some(with_mark)) if problem.status == 401 => sign_in(with_mark).await?,
+            (session, _) => session?,
+        };
         output.value(&session, || session.token.clone())
     }
 }

@@ -128,8 +128,12 @@ fn in_words(settings: &NotificationSettings) -> String {
     }
 }
 
-fn parse_subscription(text: &str) -> Result<WebPush, serde_json::Error> {
-    serde_json::from_str(text)
+/// The parser's own error would quote the subscription's keys.
+fn parse_subscription(text: &str) -> Result<WebPush, String> {
+    serde_json::from_str(text).map_err(|error| {
+        let (line, column) = (error.line(), error.column());
+        format!("expected JSON with endpoint, keys.p256dh and keys.auth (line {line}, column {column})")
+    })
 }
 
 fn parse_hours(text: &str) -> Result<(String, String), &'static str> {

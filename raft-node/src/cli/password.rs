@@ -1,17 +1,26 @@
 //! A password, from whoever sits at the terminal or from one line of standard input. Never from the line of the
 //! command, which every user of the machine can read.
 
-use std::io::{BufRead, IsTerminal, Write};
+use std::io::{BufRead, IsTerminal, Read, Write};
 use std::os::fd::AsFd;
 
 use nix::sys::termios::{LocalFlags, SetArg, Termios, tcgetattr, tcsetattr};
+use quorate_client::secret;
 
 use super::exit::Failure;
+use super::output::Output;
 
 /// More than the store takes, so that it is the store that says no.
 const LINE_BYTES_MAX: u64 = 8 << 10;
 
-pub(crate) fn read() -> Result<String, Failure> {
+/// One line of input, without its end. Blanks are part of a password.
+pub(crate) struct Password {
+    pub(crate) text: String,
+    /// With the byte order mark of its file, if that has one. Earlier releases set passwords so.
+    pub(crate) with_mark: Option<String>,
+}
+
+pub(crate) fn read() -> Result<Password, Failure> {
     let stdin = std::io::stdin();
     let silent = match stdin.is_terminal() {
         true => Some(Silence::begin()?),
@@ -25,18 +34,44 @@ pub(crate) fn read() -> Result<String, Failure> {
     line
 }
 
-fn read_line(input: impl BufRead) -> Result<String, Failure> {
-    let failed = |error| Failure::Local(anyhow::Error::new(error).context("failed to read the password"));
-    let mut line = String::new();
-    input.take(LINE_BYTES_MAX).read_line(&mut line).map_err(failed)?;
-    let password = line.strip_suffix('\n').unwrap_or(&line);
-    let password = password.strip_suffix('\r').unwrap_or(password);
-    if password.is_empty() {
+/// A password that is to be set.
+pub(crate) fn read_new(output: &Output) -> Result<String, Failure> {
+    let password = read()?.text;
+    if password.trim() != password {
+        output.warn(
+            "password_blank",
+            "blanks at the start or end of the line are part of the password",
+        );
+    }
+    Ok(password)
+}
+
+fn read_line(input: impl BufRead) -> Result<Password, Failure> {
+    let failed = |error: anyhow::Error| Failure::Local(error.context("failed to read the password"));
+    let (mut input, mut bytes) = (input.take(LINE_BYTES_MAX), Vec::new());
+    input
+        .read_until(b'\n', &mut bytes)
+        .map_err(|error| failed(error.into()))?;
+    // In UTF-16 that byte is only half of a character.
+    if matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
+        input.read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
+    }
+    let decoded = secret::decoded(&bytes);
+    let text =
+        std::str::from_utf8(&decoded).map_err(|_| failed(anyhow::anyhow!("it is not text: save it as UTF-8")))?;
+    let line = text.split('\n').next().unwrap_or_default();
+    let line = line.strip_suffix('\r').unwrap_or(line);
+    if line.is_empty() {
         return Err(Failure::Usage(
             "no password was given: it is read from one line of standard input".into(),
         ));
     }
-    Ok(password.to_owned())
+    Ok(Password {
+        text: line.to_owned(),
+        with_mark: bytes
+            .starts_with("\u{feff}".as_bytes())
+            .then(|| format!("\u{feff}{line}")),
+    })
 }
 
 /// The terminal shows nothing of what is typed, until this is dropped.
@@ -72,12 +107,19 @@ mod tests {
     #[test]
     fn one_line_without_its_end() {
         for text in ["se cret", "se cret\n", "se cret\r\n", "se cret\nmore\n"] {
-            assert_eq!(read_line(text.as_bytes()).expect("a password"), "se cret");
+            assert_eq!(read_line(text.as_bytes()).expect("a password").text, "se cret");
         }
         assert_eq!(
-            read_line(" x \n".as_bytes()).expect("a password"),
+            read_line(" x \n".as_bytes()).expect("a password").text,
             " x ",
             "blanks are part of it"
+        );
+        let wide: Vec<u8> = "\u{feff}上 tea\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(read_line(&wide[..]).expect("a password").text, "上 tea");
+        let marked = read_line("\u{feff}tea\n".as_bytes()).expect("a password");
+        assert_eq!(
+            (&*marked.text, marked.with_mark.as_deref()),
+            ("tea", Some("\u{feff}tea"))
         );
         for text in ["", "\n", "\r\n"] {
             assert!(matches!(read_line(text.as_bytes()), Err(Failure::Usage(_))), "{text:?}");

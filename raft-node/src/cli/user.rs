@@ -143,7 +143,11 @@ impl User {
                     user,
                     display_name,
                     email,
-                    password: if password_stdin { Some(password::read()?) } else { None },
+                    password: if password_stdin {
+                        Some(password::read_new(output)?)
+                    } else {
+                        None
+                    },
                     attributes,
                 };
                 show(&client.create_user(&new).await?, output)
@@ -187,7 +191,7 @@ impl User {
             } => {
                 let password = match (no_password, password_stdin) {
                     (true, _) => Some(Value::Null),
-                    (false, true) => Some(password::read()?.into()),
+                    (false, true) => Some(password::read_new(output)?.into()),
                     (false, false) => None,
                 };
                 let patch = patch([
@@ -222,7 +226,7 @@ impl User {
             User::SetPassword { user, reset_token } => {
                 let new = NewPassword {
                     token: reset_token,
-                    password: password::read()?,
+                    password: password::read_new(output)?,
                 };
                 client.set_password(&user, &new).await?;
                 output.value(&serde_json::json!({ "user": user, "password_set": true }), || {

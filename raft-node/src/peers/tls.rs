@@ -56,6 +56,19 @@ pub fn check_node(certificate: &Facts, id: u64) -> Result<(), String> {
     })
 }
 
+/// What [`Tls::open`] would make of the contents of a node's certificate, its key and the authorities' file.
+///
+/// # Errors
+/// Says why a node would not start with them.
+pub fn examine(files: &[Vec<u8>; 3], id: u64) -> Result<Made<()>, String> {
+    let Made { expires_s, flaw, .. } = configs(files, id)?;
+    Ok(Made {
+        value: (),
+        expires_s,
+        flaw,
+    })
+}
+
 /// TCP with TLS on top.
 #[derive(Debug)]
 pub struct Tls {
@@ -69,6 +82,7 @@ pub struct Tls {
 struct Configs {
     client: Arc<ClientConfig>,
     server: Arc<ServerConfig>,
+    authorities: usize,
 }
 
 impl Tls {
@@ -80,6 +94,8 @@ impl Tls {
         let paths = vec![files.own.cert.clone(), files.own.key.clone(), files.ca.clone()];
         let configs = Live::open(PORT, paths, metrics.clone(), move |files| configs(files, id))
             .map_err(|why| anyhow!("peer-tls-cert: {why}"))?;
+        let shown = metrics.clone();
+        configs.observe(move |configs| shown.set_authorities(PORT, configs.authorities));
         configs.keep_current().map_err(|why| anyhow!("peer-tls-cert: {why}"))?;
         Ok(Self {
             configs,
@@ -189,16 +205,24 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
         let added = roots.add(authority);
         added.map_err(|error| format!("the authority's certificate cannot be used: {error}"))?;
     }
-    let roots = Arc::new(roots);
+    let (authorities, roots) = (roots.len(), Arc::new(roots));
     let verifier = Arc::new(OfCluster {
         roots: Arc::clone(&roots),
         provider: provider(),
     });
     let own_facts = facts_of_chain(&own.cert)?;
-    // What the other nodes will say of it.
+    let clients = WebPkiClientVerifier::builder_with_provider(roots, provider()).build();
+    let clients = clients.map_err(|error| format!("the authority cannot be used: {error}"))?;
+    // What the other nodes will say of it, when they dial this node and when it dials them.
     let checked = verifier
         .check(&own.cert)
-        .map_err(|error| explain(&error).unwrap_or_default());
+        .and_then(|()| clients.verify_client_cert(&own.cert[0], &own.cert[1..], UnixTime::now()))
+        .map(drop)
+        .map_err(|error| {
+            explain(&error)
+                .unwrap_or_default()
+                .replace("--ca-file", "--peer-tls-ca")
+        });
     let flaw = checked.and_then(|()| check_node(&own_facts, id)).err();
     let failed = |error: rustls::Error| error.to_string();
     let mut client = ClientConfig::builder_with_provider(provider())
@@ -209,11 +233,10 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
         .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&own))));
     client.resumption = Resumption::disabled();
     client.enable_sni = false;
-    let clients = WebPkiClientVerifier::builder_with_provider(roots, provider()).build();
     let mut server = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .map_err(failed)?
-        .with_client_cert_verifier(clients.map_err(|error| format!("the authority cannot be used: {error}"))?)
+        .with_client_cert_verifier(clients)
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(own)));
     server.send_tls13_tickets = 0;
     Ok(Made {
@@ -222,6 +245,7 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
         value: Configs {
             client: Arc::new(client),
             server: Arc::new(server),
+            authorities,
         },
     })
 }

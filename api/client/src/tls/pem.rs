@@ -1,19 +1,24 @@
-//! Certificates and keys out of PEM files, as people and tools save them.
+//! Certificates and keys out of PEM files, as people and tools save them. No error quotes the file.
 
-use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::pem::{Error, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+
+use crate::secret;
 
 /// All certificates, in the order of the file.
 ///
 /// # Errors
 /// Says why there is none.
 pub fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
-    let text = cleaned(file)?;
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
-    let found = found.map_err(damaged)?;
-    match found.is_empty() {
-        true => Err("there is no certificate in it (-----BEGIN CERTIFICATE-----)".to_owned()),
-        false => Ok(found),
+    let text = cleaned(file);
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
+    let missing = match text.contains("PRIVATE KEY-----") {
+        true => "there is no certificate in it, only a private key: are the two files swapped?",
+        false => "there is no certificate in it (-----BEGIN CERTIFICATE-----)",
+    };
+    match found {
+        Ok(found) if found.is_empty() => Err(cause(file, &text, &Error::NoItemsFound, missing)),
+        found => found.map_err(|error| cause(file, &text, &error, missing)),
     }
 }
 
@@ -22,41 +27,57 @@ pub fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String>
 /// # Errors
 /// Says why there is none.
 pub fn private_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    let text = cleaned(file)?;
-    if String::from_utf8_lossy(&text).contains("ENCRYPTED") {
+    let text = cleaned(file);
+    if text.contains("ENCRYPTED") {
         return Err(
             "the key is protected by a passphrase: write it without one (openssl pkey -in KEY -out FILE)".into(),
         );
     }
-    match PrivateKeyDer::from_pem_slice(&text) {
-        Ok(key) => Ok(key),
-        Err(rustls::pki_types::pem::Error::NoItemsFound) => {
-            Err("there is no private key in it (-----BEGIN PRIVATE KEY-----)".to_owned())
-        }
-        Err(error) => Err(damaged(error)),
-    }
+    let missing = if text.contains("BEGIN OPENSSH") {
+        "it is a key for SSH, not for TLS"
+    } else if text.contains("BEGIN CERTIFICATE") {
+        "there is no private key in it, only a certificate: are the two files swapped?"
+    } else {
+        "there is no private key in it (-----BEGIN PRIVATE KEY-----)"
+    };
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| cause(file, &text, &error, missing))
 }
 
-fn damaged(error: rustls::pki_types::pem::Error) -> String {
-    format!("it is damaged or half-written: {error}")
+/// The parser's own errors quote the file, so only their kind is used.
+fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
+    let goes_on = |line: &str| {
+        let rest = line
+            .split_once("-----BEGIN ")
+            .and_then(|(_, rest)| rest.split_once("-----"));
+        rest.is_some_and(|(_, rest)| !rest.trim_matches('-').is_empty())
+    };
+    let cause = match error {
+        _ if file.starts_with(&[0x30]) && std::str::from_utf8(file).is_err() => {
+            "it is in a binary form (DER or PKCS#12): convert it to PEM (openssl x509 or pkey with -inform der, or \
+             openssl pkcs12 -nodes)"
+        }
+        _ if text.lines().any(goes_on) => {
+            "it has lost its line ends, as happens in JSON or in a variable without quotes: copy the original file again"
+        }
+        // Five dashes and BEGIN, in base64.
+        _ if text.starts_with("LS0tLS1CRUdJT") => "the whole file is encoded in base64: decode it (base64 -d)",
+        Error::NoItemsFound => missing,
+        Error::MissingSectionEnd { .. } => "it is damaged or half-written: an END line is missing",
+        Error::IllegalSectionStart { .. } => {
+            "it is damaged or half-written: a BEGIN line does not end with five dashes"
+        }
+        _ => "it is damaged or half-written: the text between BEGIN and END is not base64",
+    };
+    cause.to_owned()
 }
 
-/// Without what editors add: a byte order mark, and blanks around lines.
-fn cleaned(file: &[u8]) -> Result<Vec<u8>, String> {
-    match file {
-        [0x30, length, ..] if *length >= 0x80 => {
-            return Err("it is in the binary form (DER): convert it to PEM (openssl x509 or pkey, -inform der)".into());
-        }
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => return Err("it is saved as UTF-16: save it as UTF-8".into()),
-        _ => {}
-    }
-    let lines = file.split(|byte| *byte == b'\n').map(|line| {
-        // Where files were put together, also in the middle.
-        let line = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(line);
-        line.trim_ascii()
-    });
-    let lines: Vec<&[u8]> = lines.collect();
-    Ok(lines.join(&b'\n'))
+/// Without what editors add, and with the line end that is missing where two files were joined.
+fn cleaned(file: &[u8]) -> String {
+    // Tools write names above a certificate, in any encoding.
+    let text = String::from_utf8_lossy(&secret::decoded(file)).replace('\u{feff}', "");
+    let text = text.replace("----------BEGIN ", "-----\n-----BEGIN ");
+    let lines = secret::lines(text.as_bytes()).unwrap_or_default();
+    lines.into_iter().map(|(_, line)| line + "\n").collect()
 }
 
 #[cfg(test)]
@@ -78,7 +99,12 @@ mod tests {
             let found = certificates(text.as_bytes()).unwrap();
             assert_eq!(found, [CertificateDer::from(vec![1, 2, 3])], "{text:?}");
         }
-        let both = format!("{CERTIFICATE}{CERTIFICATE}{KEY}");
+        let wide: Vec<u8> = format!("\u{feff}{KEY}")
+            .encode_utf16()
+            .flat_map(u16::to_le_bytes)
+            .collect();
+        assert_eq!(private_key(&wide).unwrap().secret_der(), [4, 5, 6]);
+        let both = format!("{}{CERTIFICATE}{KEY}", CERTIFICATE.trim_end());
         assert_eq!(certificates(both.as_bytes()).unwrap().len(), 2);
         assert_eq!(private_key(both.as_bytes()).unwrap().secret_der(), [4, 5, 6]);
     }
@@ -90,7 +116,8 @@ mod tests {
         for (file, certificate, key) in [
             ("".as_bytes(), "no certificate", "no private key"),
             (b"\x30\x82\x01\x02", "DER", "DER"),
-            (b"\xff\xfe-\0-\0", "UTF-16", "UTF-16"),
+            (b"LS0tLS1CRUdJTiBD", "base64 -d", "base64 -d"),
+            (KEY.as_bytes(), "swapped", ""),
             (half.as_bytes(), "half-written", "half-written"),
             (encrypted.as_bytes(), "no certificate", "passphrase"),
             (CERTIFICATE.as_bytes(), "", "no private key"),
@@ -99,6 +126,26 @@ mod tests {
             assert!(said.contains(certificate), "{file:?}: {said}");
             let said = private_key(file).err().unwrap_or_default();
             assert!(said.contains(key), "{file:?}: {said}");
+        }
+    }
+
+    #[test]
+    fn no_error_holds_a_part_of_the_key() {
+        for end in ["", " ", "\\n", "\\r\\n", "\t"] {
+            let said = private_key(KEY.replace('\n', end).as_bytes()).unwrap_err();
+            assert!(said.contains("lost its line ends"), "{end:?}: {said}");
+        }
+        // Whatever happens to a byte, the error stays the same if the key is another one.
+        let other = KEY.replace("BAUG", "Zm9v");
+        for at in 0..KEY.len() {
+            for put in ["", " ", "!", "-", "\n"] {
+                let said = |key: &str| {
+                    let file = [&key[..at], put, &key[at + 1..]].concat();
+                    (private_key(file.as_bytes()).err(), certificates(file.as_bytes()).err())
+                };
+                let (one, two) = (said(KEY), said(&other));
+                assert!(one.0.is_none() || two.0.is_none() || one == two, "{one:?}, {two:?}");
+            }
         }
     }
 }

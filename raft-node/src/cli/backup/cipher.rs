@@ -6,6 +6,7 @@ use std::path::Path;
 use aead_stream::aead::Payload;
 use aead_stream::{NewStream, StreamBE32, StreamPrimitive};
 use chacha20poly1305::XChaCha20Poly1305;
+use quorate_client::secret;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -34,20 +35,28 @@ pub(super) struct Encryption {
 
 impl Key {
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
-        let shown = path.display();
-        let text = std::fs::read(path).map_err(|error| Failure::Usage(format!("failed to read {shown}: {error}")))?;
-        Self::parse(&text).ok_or_else(|| {
+        let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("--key-file: {why}")))?;
+        // No command to make a key is offered: it would overwrite what may be the only copy of this one.
+        Self::parse(&bytes).map_err(|why| {
             Failure::Usage(format!(
-                "{shown} holds no key, which is 64 hexadecimal digits. Make one: (umask 077; openssl rand -hex 32 > {shown})"
+                "{} holds no key, which is 64 hexadecimal digits: {why}. Keep the file if backups were made with it; \
+                 `openssl rand -hex 32` prints a new key for another file",
+                path.display()
             ))
         })
     }
 
-    /// As people save it: with a byte order mark, blank lines and blanks.
-    fn parse(text: &[u8]) -> Option<Self> {
-        let text = std::str::from_utf8(text).ok()?;
-        let digits = text.trim_start_matches('\u{feff}').trim();
-        Some(Self(unhex(digits)?.try_into().ok()?))
+    fn parse(bytes: &[u8]) -> Result<Self, String> {
+        let digits = match &secret::lines(bytes)?[..] {
+            [] => return Err("it is empty".to_owned()),
+            [(_, line)] => line.clone(),
+            lines => return Err(format!("it has {} lines", lines.len())),
+        };
+        if !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return Err("it has other characters than 0-9 and a-f".to_owned());
+        }
+        let key = unhex(&digits).and_then(|key| key.try_into().ok());
+        key.map(Self).ok_or_else(|| format!("it has {} digits", digits.len()))
     }
 
     fn id(&self) -> String {
@@ -190,14 +199,16 @@ mod tests {
         ] {
             assert_eq!(Key::parse(text.as_bytes()).expect("a key").0, [15; 32], "{text:?}");
         }
-        for text in [
-            "",
-            "0f",
-            &"0g".repeat(32),
-            &"0f".repeat(33),
-            &format!("{digits} {digits}"),
+        let wide = format!("\u{feff}{digits}\r\n");
+        let wide: Vec<u8> = wide.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(Key::parse(&wide).expect("a key").0, [15; 32]);
+        for (text, cause) in [
+            (String::new(), "it is empty"),
+            ("0f".repeat(33), "it has 66 digits"),
+            (format!("{digits}\n{digits}"), "it has 2 lines"),
+            (format!("\"{digits}\""), "it has other characters than 0-9 and a-f"),
         ] {
-            assert!(Key::parse(text.as_bytes()).is_none(), "{text:?}");
+            assert_eq!(Key::parse(text.as_bytes()).err().as_deref(), Some(cause));
         }
     }
 }

@@ -176,7 +176,21 @@ fn a_certificate_that_the_others_would_refuse_is_known_by_its_flaw() {
         configs(&files, 1).unwrap().flaw
     };
     assert_eq!(flaw(&own, 1, false), None);
+    let (mut params, key) = (
+        CertificateParams::new([host_of(1)]).unwrap(),
+        KeyPair::generate().unwrap(),
+    );
+    params.extended_key_usages = vec![rcgen::ExtendedKeyUsagePurpose::ServerAuth];
+    let only_server = [
+        params.signed_by(&key, &own.0).unwrap().pem(),
+        key.serialize_pem(),
+        own.0.pem(),
+    ];
     for (flaw, word) in [
+        (
+            examine(&only_server.map(String::into_bytes), 1).unwrap().flaw,
+            "clientAuth",
+        ),
         (flaw(&own, 1, true), "expired"),
         (flaw(&own, 2, false), "for node 2, not for node 1"),
         (flaw(&other, 1, false), "unknown issuer"),

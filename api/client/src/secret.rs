@@ -1,0 +1,120 @@
+//! The one reader of files that hold keys, tokens and passwords. It takes them as editors and shells save them, and its
+//! errors never quote them. [`redact`] removes secrets from text that comes from elsewhere.
+
+mod redact;
+
+use std::borrow::Cow;
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+pub use redact::{could_be_secret, redact, redact_quoted};
+
+/// The longest such file, a bundle of authorities, has some 200 KiB. A larger one was named by mistake and is refused.
+const FILE_BYTES_MAX: u64 = 1 << 20;
+const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
+
+/// The bytes of a file, unchanged.
+///
+/// # Errors
+/// Names the file and the cause. A name that could be the secret itself, given by mistake, is left out.
+pub fn read(path: &Path) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
+    match read {
+        Ok(count) if count as u64 <= FILE_BYTES_MAX => Ok(bytes),
+        Ok(_) => Err(format!("{} is too large: it has more than 1 MiB", path.display())),
+        Err(error) if could_be_secret(&path.to_string_lossy()) => Err(format!(
+            "failed to read the file: {error}; its name is not shown because it looks like a secret: give the path of \
+             a file, not its content"
+        )),
+        Err(error) => Err(format!("failed to read {}: {error}", path.display())),
+    }
+}
+
+/// The content in UTF-8 and without a byte order mark. Windows PowerShell saves UTF-16. Other bytes stay as they are.
+pub fn decoded(bytes: &[u8]) -> Cow<'_, [u8]> {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
+        let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
+        String::from_utf16(&units).ok().map(String::into_bytes)
+    };
+    let text = match bytes {
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [1..0x80, 0, 1..0x80, 0, ..] => utf16(bytes, u16::from_le_bytes),
+        [0, 1..0x80, 0, 1..0x80, ..] => utf16(bytes, u16::from_be_bytes),
+        _ => None,
+    };
+    text.map_or(
+        Cow::Borrowed(bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes)),
+        Cow::Owned,
+    )
+}
+
+/// The lines that are not empty, each with its number and without blanks around it.
+///
+/// # Errors
+/// If the content is not text.
+pub fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
+    let bytes = decoded(bytes);
+    let text = std::str::from_utf8(&bytes).map_err(|_| "it is not text: save it as UTF-8")?;
+    let text = text.replace("\r\n", "\n");
+    // Files that were joined have byte order marks in the middle, and web pages add spaces of no width.
+    let is_blank = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
+    let lines = (1..).zip(text.split(['\n', '\r']).map(|line| line.trim_matches(is_blank)));
+    let lines = lines.filter(|(_, line)| !line.is_empty());
+    Ok(lines.map(|(number, line)| (number, line.to_owned())).collect())
+}
+
+/// For a secret that may be any bytes: its one line of text, if an editor may have added something around that line.
+pub fn without_additions(bytes: &[u8]) -> Option<Vec<u8>> {
+    let [(_, line)] = <[_; 1]>::try_from(lines(bytes).ok()?).ok()?;
+    Some(line.into_bytes()).filter(|line| line != bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_is_the_same_however_it_was_saved() {
+        let wide = |text: &str, unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
+        for saved in [
+            b"kettle-on\n".to_vec(),
+            b"kettle-on\r\n\r\n".to_vec(),
+            b"kettle-on\r".to_vec(),
+            b"\n\t kettle-on \n".to_vec(),
+            "\u{feff}kettle-on\u{a0}\u{200b}".into(),
+            wide("\u{feff}kettle-on\r\n", u16::to_le_bytes),
+            wide("\u{feff}kettle-on\r\n", u16::to_be_bytes),
+            wide("kettle-on", u16::to_le_bytes),
+            wide("kettle-on", u16::to_be_bytes),
+        ] {
+            assert_eq!(without_additions(&saved).unwrap(), b"kettle-on", "{saved:?}");
+        }
+        for as_it_is in [&b"kettle-on"[..], b"kettle\non\n", b" \xff\xfd ", b""] {
+            assert_eq!(without_additions(as_it_is), None, "{as_it_is:?}");
+        }
+        let numbered = lines(b"a\r\n\r\n\xef\xbb\xbfb").unwrap();
+        assert_eq!(numbered, [(1, "a".to_owned()), (3, "b".to_owned())]);
+    }
+
+    #[test]
+    fn an_error_names_a_file_but_no_secret_that_was_given_as_one() {
+        let error = |name: &str| read(Path::new(name)).unwrap_err();
+        for name in [
+            "certs/node-1.key",
+            "/dev/zero",
+            "/dev/no-such-folder/with/a/long/root-token",
+        ] {
+            assert!(error(name).contains(name), "{name}");
+        }
+        for name in [
+            "Zk3/9fQx+Lw2Tn8Vb5Rj1Hc7Md4Ys6Ae0Ug/Pi2Ko9w=",
+            "-----BEGIN EC PRIVATE KEY-----\nZk3",
+        ] {
+            let error = error(name);
+            assert!(error.contains("not its content") && !error.contains("Zk3"), "{error}");
+        }
+    }
+}
