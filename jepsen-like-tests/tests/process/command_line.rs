@@ -1,5 +1,8 @@
 //! The command line as scripts use it: exit codes, and a `tail` that follows across a dead leader.
 
+mod check;
+mod secrets;
+
 use std::process::Stdio;
 use std::time::Duration;
 

@@ -1,5 +1,7 @@
 //! Encrypted connections: a running cluster that changes to them, and a node with somebody else's certificate.
 
+mod rotation;
+
 use std::collections::BTreeMap;
 use std::fs::OpenOptions;
 use std::os::unix::fs::OpenOptionsExt;

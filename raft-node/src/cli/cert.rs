@@ -1,23 +1,15 @@
 //! `quorate cert`: certificates for those who have no authority that issues them.
 
-use std::collections::BTreeSet;
-use std::fs::{self, OpenOptions};
-use std::io::Write;
-use std::net::IpAddr;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+mod authority;
 
-use anyhow::Context;
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+use std::path::PathBuf;
+
 use quorate_api::address::NODE_ID_MAX;
-use quorate_api::tls::{certified, facts_of_chain};
-use raft_node::peers::tls::host_of;
-use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-    date_time_ymd,
-};
 use serde_json::json;
 
+use self::authority::{Authority, CA_DAYS, PUBLIC, SECRET, write};
 use super::exit::Failure;
 use super::output::Output;
 
@@ -34,24 +26,18 @@ node-N.crt and node-N.key to the machine of node N, and start it with
 Clients need ca.crt:
   quorate status --endpoints https://10.0.0.1:7101 --ca-file ca.crt
 On its own machine a node can also be asked at https://localhost:7101 and https://127.0.0.1:7101.
-Who has ca.key can be any node: keep it where the nodes are not. A node takes in new files without a restart.";
+Who has ca.key can be any node: keep it where the nodes are not. A node takes in new files without a restart.
 
-/// In each certificate, for probes, proxies and people on the node's own machine.
-const LOCAL_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
-/// An authority lasts longer than any of the machines.
-const CA_DAYS: u32 = 3650;
-/// Permissions of certificates, which everybody may see.
-const PUBLIC: u32 = 0o644;
-/// Permissions of keys.
-const SECRET: u32 = 0o600;
-/// Clocks of machines differ, at worst by a time zone and a day.
-const BEFORE: Duration = Duration::from_secs(48 * 3600);
+To change the authority while the cluster serves, finish each step everywhere before the next:
+  quorate cert --add-authority            then copy ca.crt to all nodes and clients
+  quorate cert --renew 1=10.0.0.1 2=…     then copy each node's files to it
+  quorate cert --retire-authority         then copy ca.crt to all nodes and clients";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Cert {
     /// A node's id, and all hosts and addresses at which others reach it, without ports
-    #[arg(required = true, value_name = "ID=HOST,…", value_parser = node)]
+    #[arg(required_unless_present = "step", conflicts_with = "step", value_name = "ID=HOST,…", value_parser = node)]
     nodes: Vec<Node>,
     /// Where the files are
     #[arg(long, value_name = "DIR", default_value = "certs")]
@@ -60,8 +46,14 @@ pub(crate) struct Cert {
     #[arg(long, value_name = "N", default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=i64::from(CA_DAYS)))]
     days: u32,
     /// Replace the files of these nodes; the authority stays
-    #[arg(long)]
+    #[arg(long, conflicts_with = "step")]
     renew: bool,
+    /// Begin to change the authority: make a new one, which counts beside the old one and issues from now on
+    #[arg(long, group = "step")]
+    add_authority: bool,
+    /// End the change: remove the old authority from ca.crt, and delete its key
+    #[arg(long, group = "step")]
+    retire_authority: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,11 +96,35 @@ fn host(text: &str) -> Result<String, String> {
 
 impl Cert {
     pub(crate) fn run(self, output: &Output) -> Result<(), Failure> {
+        let needs_authority = self.renew || self.add_authority || self.retire_authority;
+        if needs_authority && !authority::exists(&self.dir) {
+            return Err(Failure::not_found(format!(
+                "there is no authority in {}, and the cluster would not trust a new one: name the folder with the \
+                 cluster's ca.crt and ca.key in --dir",
+                self.dir.display()
+            )));
+        }
+        let next = if self.add_authority {
+            authority::add(&self.dir).map_err(Failure::Local)?;
+            "now holds the new and the old authority. Copy it to all nodes and clients. When quorate_tls_authorities has \
+             risen on every node, go on with: quorate cert --renew ID=HOST …"
+        } else if self.retire_authority {
+            authority::retire(&self.dir).map_err(Failure::Local)?;
+            "now holds only the new authority. Copy it to all nodes and clients: they then refuse the old certificates"
+        } else {
+            return self.issue(output);
+        };
+        let done = json!({ "dir": self.dir, "nodes": [], "new_authority": self.add_authority });
+        output.value(&done, || format!("{} {next}", self.dir.join("ca.crt").display()))
+    }
+
+    fn issue(self, output: &Output) -> Result<(), Failure> {
         let Self {
             nodes,
             dir,
             days,
             renew,
+            ..
         } = self;
         let mut ids = BTreeSet::new();
         if let Some(Node { id, .. }) = nodes.iter().find(|node| !ids.insert(node.id)) {
@@ -125,7 +141,18 @@ impl Cert {
                 file.display()
             )));
         }
-        let (authority, is_new) = Authority::open(&dir).map_err(Failure::Local)?;
+        let is_new = !authority::exists(&dir);
+        if is_new {
+            if let Some(file) = authority::node_certificates(&dir).unwrap_or_default().first() {
+                return Err(Failure::conflict(format!(
+                    "{} is there without its authority, and its node would not trust a new one: name the folder with \
+                     the cluster's ca.crt and ca.key in --dir",
+                    file.display()
+                )));
+            }
+            authority::create(&dir).map_err(Failure::Local)?;
+        }
+        let authority = Authority::open(&dir).map_err(Failure::Local)?;
         for node in &nodes {
             let made = authority.issue(node, days).map_err(Failure::Local)?;
             for ((file, content), mode) in files(node.id).iter().zip(made).zip([PUBLIC, SECRET]) {
@@ -150,105 +177,15 @@ impl Cert {
     }
 }
 
-struct Authority {
-    issuer: Issuer<'static, KeyPair>,
-    expires_s: i64,
-}
-
-impl Authority {
-    /// The one of this directory, and whether it was made just now.
-    fn open(dir: &Path) -> anyhow::Result<(Self, bool)> {
-        let (cert, key) = (dir.join("ca.crt"), dir.join("ca.key"));
-        let is_new = !cert.exists() && !key.exists();
-        if is_new {
-            fs::create_dir_all(dir).with_context(|| format!("failed to make {}", dir.display()))?;
-            let (certificate, secret) = new_authority()?;
-            write(&key, &secret, SECRET)?;
-            write(&cert, &certificate, PUBLIC)?;
-        }
-        let read = |file: &Path| {
-            fs::read_to_string(file).with_context(|| format!("failed to read the authority's {}", file.display()))
-        };
-        let (certificate, secret) = (read(&cert)?, read(&key)?);
-        let own = certified(certificate.as_bytes(), secret.as_bytes());
-        let own = own.map_err(|why| anyhow::anyhow!("{}, {}: {why}", cert.display(), key.display()))?;
-        let facts = facts_of_chain(&own.cert).map_err(anyhow::Error::msg)?;
-        let issuer = Issuer::from_ca_cert_pem(&certificate, KeyPair::from_pem(&secret)?);
-        let issuer = issuer.with_context(|| format!("{} is no authority's certificate", cert.display()))?;
-        let expires_s = facts.expires_s;
-        Ok((Self { issuer, expires_s }, is_new))
-    }
-
-    /// A certificate and its key.
-    fn issue(&self, node: &Node, days: u32) -> anyhow::Result<[String; 2]> {
-        let mut names = vec![host_of(node.id)];
-        for host in node.hosts.iter().map(String::as_str).chain(LOCAL_HOSTS) {
-            if !names.iter().any(|name| name == host) {
-                names.push(host.to_owned());
-            }
-        }
-        let mut params = CertificateParams::new(names)?;
-        name(&mut params, &format!("Quorate node {}", node.id));
-        valid_for(&mut params, days);
-        let end = date_time_ymd(1970, 1, 1) + Duration::from_secs(u64::try_from(self.expires_s).unwrap_or(0));
-        params.not_after = params.not_after.min(end);
-        params.use_authority_key_identifier_extension = true;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        // A node is both, to other nodes.
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        let key = KeyPair::generate()?;
-        let certificate = params.signed_by(&key, &self.issuer)?;
-        Ok([certificate.pem(), key.serialize_pem()])
-    }
-}
-
-/// A certificate and its key.
-fn new_authority() -> anyhow::Result<(String, String)> {
-    let mut params = CertificateParams::new([])?;
-    // Authorities of the same name are confused with each other, and errors then speak of signatures.
-    name(&mut params, &format!("Quorate CA {:08x}", rand::random::<u32>()));
-    valid_for(&mut params, CA_DAYS);
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    let key = KeyPair::generate()?;
-    Ok((params.self_signed(&key)?.pem(), key.serialize_pem()))
-}
-
-fn name(params: &mut CertificateParams, name: &str) {
-    params.distinguished_name = rcgen::DistinguishedName::new();
-    params.distinguished_name.push(DnType::CommonName, name);
-}
-
-fn valid_for(params: &mut CertificateParams, days: u32) {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let epoch = date_time_ymd(1970, 1, 1);
-    params.not_before = epoch + now.saturating_sub(BEFORE);
-    params.not_after = epoch + now + Duration::from_secs(u64::from(days) * 24 * 3600);
-}
-
-/// Writes the whole file or none, and puts it in the place of an earlier one.
-fn write(file: &Path, content: &str, mode: u32) -> anyhow::Result<()> {
-    let new = file.with_extension("new");
-    let written = || {
-        // Left by a run that was cut off; it may be readable by others.
-        if new.exists() {
-            fs::remove_file(&new)?;
-        }
-        let mut options = OpenOptions::new();
-        let mut file_new = options.write(true).create_new(true).mode(mode).open(&new)?;
-        file_new.write_all(content.as_bytes())?;
-        file_new.sync_all()?;
-        fs::rename(&new, file)
-    };
-    written().with_context(|| format!("failed to write {}", file.display()))
-}
-
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::PermissionsExt;
+    use std::path::Path;
 
     use quorate_api::tls::{Facts, facts};
     use quorate_client::tls::pem;
+    use raft_node::peers::tls::{examine, host_of};
     use rustls::client::verify_server_name;
     use rustls::server::ParsedCertificate;
 
@@ -261,6 +198,8 @@ mod tests {
             dir: dir.to_owned(),
             days: 30,
             renew,
+            add_authority: false,
+            retire_authority: false,
         };
         cert.run(&Output::new(Format::Json))
     }
@@ -312,6 +251,59 @@ mod tests {
             "{refused:?}"
         );
         assert!(!dir.exists());
+    }
+
+    #[test]
+    fn no_second_authority_is_made_by_mistake() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let dir = dir.path().join("certs");
+        let refused = cert(&dir, true, &["1=a.example"]).expect_err("nothing to renew with");
+        assert!(
+            format!("{refused:?}").contains("no authority") && !dir.exists(),
+            "{refused:?}"
+        );
+
+        cert(&dir, false, &["1=a.example"]).expect("a certificate");
+        for name in ["ca.crt", "ca.key"] {
+            fs::remove_file(dir.join(name)).expect(name);
+        }
+        let refused = cert(&dir, false, &["2=b.example"]).expect_err("node 1 has another authority");
+        assert!(
+            format!("{refused:?}").contains("node-1.crt") && !authority::exists(&dir),
+            "{refused:?}"
+        );
+    }
+
+    #[test]
+    fn both_authorities_count_until_all_nodes_have_the_new_one() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let dir = dir.path();
+        let read = |name: &str| fs::read(dir.join(name)).expect(name);
+        let first = || (read("node-1.crt"), read("node-1.key"));
+        let counts = |(cert, key): (Vec<u8>, Vec<u8>)| {
+            examine(&[cert, key, read("ca.crt")], 1)
+                .expect("good files")
+                .flaw
+                .is_none()
+        };
+        cert(dir, false, &["1=a.example", "2=b.example"]).expect("certificates");
+        let old = first();
+        assert!(authority::retire(dir).is_err(), "no change has begun");
+        // The change is also the way out when the key is lost.
+        fs::remove_file(dir.join("ca.key")).expect("it is there");
+        authority::add(dir).expect("a second authority");
+        assert!(authority::add(dir).is_err(), "one change at a time");
+        cert(dir, true, &["1=a.example"]).expect("a certificate");
+        assert!(counts(old.clone()) && counts(first()));
+
+        let early = authority::retire(dir)
+            .expect_err("node 2 would be locked out")
+            .to_string();
+        assert!(early.contains("node-2.crt") && !early.contains("node-1.crt"), "{early}");
+        cert(dir, true, &["2=b.example"]).expect("a certificate");
+        authority::retire(dir).expect("all have the new one");
+        assert!(!counts(old) && counts(first()));
+        assert!(!dir.join("ca-old.crt").exists());
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use quorate_api::{Issuer, JwtAlgorithm, KeySource, check_keys_url};
+use quorate_client::secret;
 use quorate_state_machine::fields;
 use raft_node::config::InvalidConfig;
 use serde::Deserialize;
@@ -61,7 +62,7 @@ fn issuer(settings: IssuerSettings) -> Result<Issuer, String> {
     let keys = match (settings.jwks_url, settings.jwks_file, settings.secret_file) {
         (Some(url), None, None) => KeySource::Url(check_keys_url(&url).map(|()| url)?),
         (None, Some(path), None) => KeySource::File(path),
-        (None, None, Some(path)) => KeySource::Secret(secret(&path)?),
+        (None, None, Some(path)) => KeySource::Secret(shared_secret(&path)?),
         _ => return Err("give one of jwks_url, jwks_file and secret_file".to_owned()),
     };
     let is_shared = matches!(keys, KeySource::Secret(_));
@@ -108,8 +109,23 @@ fn algorithm(name: &str, is_shared: bool) -> Result<JwtAlgorithm, String> {
     }
 }
 
-fn secret(path: &Path) -> Result<Vec<u8>, String> {
-    let mut secret = std::fs::read(path).map_err(|error| format!("secret_file: {}: {error}", path.display()))?;
+/// Names the secrets that an editor may have added to.
+pub(super) fn advice(issuers: &[Issuer]) -> impl Iterator<Item = String> {
+    let has_additions =
+        |keys: &KeySource| matches!(keys, KeySource::Secret(bytes) if secret::without_additions(bytes).is_some());
+    issuers.iter().filter(move |issuer| has_additions(&issuer.keys)).map(|issuer| {
+        format!(
+            "issuer {:?}: its secret_file has a byte order mark, blanks or empty lines around the secret, or is saved as \
+             UTF-16: save only the secret, as UTF-8, unless the issuer signs with those bytes too",
+            issuer.issuer
+        )
+    })
+}
+
+/// The file without the end of its last line. The rest stays: the secret may be any bytes, and the issuer may sign with
+/// all of them.
+fn shared_secret(path: &Path) -> Result<Vec<u8>, String> {
+    let mut secret = secret::read(path).map_err(|why| format!("secret_file: {why}"))?;
     for end in [b'\n', b'\r'] {
         if secret.last() == Some(&end) {
             secret.pop();
@@ -161,6 +177,13 @@ mod tests {
             let issuers = parsed(&lines).expect("a good one");
             assert_eq!(issuers[0].keys, KeySource::Secret(secret.into()));
             assert_eq!(issuers[0].algorithms, [JwtAlgorithm::HS256]);
+            assert_eq!(advice(&issuers).count(), 0);
+        }
+        for saved in [format!("\u{feff}{secret}"), format!("{secret} ")] {
+            std::fs::write(&path, &saved).expect("a file");
+            let issuers = parsed(&lines).expect("a good one");
+            assert_eq!(issuers[0].keys, KeySource::Secret(saved.into()));
+            assert_eq!(advice(&issuers).count(), 1);
         }
         std::fs::write(&path, "short\n").expect("a file");
         let why = parsed(&lines).expect_err("too short");

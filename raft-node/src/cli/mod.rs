@@ -60,10 +60,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use exit::Failure;
 use output::{Format, Output};
-use quorate_client::{Client, Options, Trust};
+use quorate_client::{Client, Options, Trust, secret};
 use quorate_state_machine::names;
 
 const DEFAULT_ENDPOINTS: &str = "http://127.0.0.1:7101,http://127.0.0.1:7102,http://127.0.0.1:7103";
@@ -262,7 +262,8 @@ enum Command {
 
 /// Reads the arguments, runs the command, and says how it ended.
 pub(crate) fn run() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let matches = definition().try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return exit::usage(&error),
     };
@@ -273,10 +274,23 @@ pub(crate) fn run() -> ExitCode {
     }
 }
 
+/// The command line, whose help shows the names of variables but not their values: any of them may hold a secret.
+fn definition() -> clap::Command {
+    fn hidden(command: clap::Command) -> clap::Command {
+        let command = command.mut_args(|argument| {
+            let has_variable = argument.get_env().is_some();
+            argument.hide_env_values(has_variable)
+        });
+        command.mut_subcommands(hidden)
+    }
+    hidden(Cli::command())
+}
+
 fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
     let Cli { mut global, command } = cli;
+    global.token = global.token.map(root_token::first_of);
     match command {
-        Command::Serve(serve) => serve.run(global.ca_file),
+        Command::Serve(serve) => serve.run(global.ca_file, output),
         Command::Status(status) => {
             let timeout = global.timeout;
             block_on(status.run(global.client(Duration::from_secs(5))?, timeout, output))
@@ -391,7 +405,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Recover(recover) => block_on(recover.run(output)),
         Command::Cert(cert) => cert.run(output),
         Command::Bench(bench) => bench.run(global, output),
-        Command::Man(man) => man.run(Cli::command(), output),
+        Command::Man(man) => man.run(definition(), output),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), "quorate", &mut script);
@@ -424,7 +438,7 @@ impl Global {
     fn trust(&self) -> Result<Option<Trust>, Failure> {
         let Some(path) = &self.ca_file else { return Ok(None) };
         let wrong = |why: &dyn std::fmt::Display| Failure::Usage(format!("--ca-file {}: {why}", path.display()));
-        let pem = std::fs::read(path).map_err(|error| wrong(&error))?;
+        let pem = secret::read(path).map_err(|why| Failure::Usage(format!("--ca-file: {why}")))?;
         Trust::only(&pem).map(Some).map_err(|error| wrong(&error))
     }
 
@@ -432,6 +446,12 @@ impl Global {
         if self.acting.as_deref() == Some(names::ROOT) {
             return Err(Failure::Usage(
                 "root is the administrator and no user: leave --as away to act as root".into(),
+            ));
+        }
+        if self.endpoints.iter().any(|endpoint| endpoint.contains('@')) {
+            return Err(Failure::Usage(
+                "an endpoint has no user and no password: expected http://host:port, and a token in QUORATE_TOKEN"
+                    .into(),
             ));
         }
         let trust = self.trust()?;
@@ -491,7 +511,7 @@ mod tests {
 
     #[test]
     fn the_definition_is_consistent() {
-        Cli::command().debug_assert();
+        definition().debug_assert();
     }
 
     #[test]

@@ -1,28 +1,130 @@
-//! Where the administrator's token comes from: a file, else the environment. Never the line itself, which every
+//! Where the administrator's tokens come from: a file, else the environment. Never the command line, which every
 //! user of the machine can read, and never the file of settings, which is shown around.
+//!
+//! Each line is a token, and all of them count. A node reads the file again while it serves.
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use quorate_api::RootToken;
+use quorate_client::secret;
 use raft_node::config::InvalidConfig;
 
 /// Taken where no file is named.
 pub(super) const VARIABLE: &str = "QUORATE_ROOT_TOKEN";
+/// A change needs two. A file with more is refused: it is probably something else.
+const TOKENS_MAX: usize = 8;
+/// A change counts when two looks in a row have seen it, so that a half-written file never does.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
 
+/// The first token, which also accepts the others.
 pub(super) fn find(file: Option<&Path>, variable: Option<String>) -> Result<Option<RootToken>, InvalidConfig> {
-    let invalid = |name: &str, why: &dyn std::fmt::Display| InvalidConfig(format!("{name}: {why}"));
-    if let Some(path) = file {
-        let name = format!("root-token-file: {}", path.display());
-        let text = std::fs::read_to_string(path).map_err(|error| invalid(&name, &error))?;
-        let line = text.strip_suffix('\n').unwrap_or(&text);
-        let line = line.strip_suffix('\r').unwrap_or(line);
-        return RootToken::new(line).map(Some).map_err(|why| invalid(&name, &why));
+    let tokens = match (file, variable.filter(|text| !text.is_empty())) {
+        (Some(path), _) => read(path),
+        (None, Some(text)) => parse(text.as_bytes()).map_err(|why| format!("{VARIABLE}: {why}")),
+        (None, None) => return Ok(None),
+    };
+    let tokens = tokens.map_err(InvalidConfig)?;
+    tokens[0].accept_only(&tokens);
+    Ok(tokens.into_iter().next())
+}
+
+/// The token that a client sends when it is given the content of a file, as by `QUORATE_TOKEN=$(cat FILE)`.
+pub(super) fn first_of(content: String) -> String {
+    let first = lines(content.as_bytes())
+        .ok()
+        .and_then(|lines| lines.into_iter().next());
+    first.map_or(content, |(_, line)| line)
+}
+
+fn read(path: &Path) -> Result<Vec<RootToken>, String> {
+    let bytes = secret::read(path).map_err(|why| format!("root-token-file: {why}"))?;
+    parse(&bytes).map_err(|why| format!("root-token-file: {}: {why}", path.display()))
+}
+
+/// At least one.
+fn parse(bytes: &[u8]) -> Result<Vec<RootToken>, String> {
+    let lines = lines(bytes)?;
+    match lines.first() {
+        None => return Err("it is empty".to_owned()),
+        Some((_, line)) if line.starts_with("-----BEGIN") => {
+            return Err("it holds a certificate or a key, not a token".to_owned());
+        }
+        _ if lines.len() > TOKENS_MAX => return Err(format!("it has more than {TOKENS_MAX} tokens")),
+        _ => {}
     }
-    let token = variable
-        .filter(|text| !text.is_empty())
-        .map(|text| RootToken::new(&text));
-    token.transpose().map_err(|why| invalid(VARIABLE, &why))
+    let token = |(number, line): &(usize, String)| RootToken::new(line).map_err(|why| format!("line {number}: {why}"));
+    lines.iter().map(token).collect()
+}
+
+/// Without comments: a token that was commented out must not count with its `#`. A file's only line is never a comment,
+/// because a token may begin with `#`.
+fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
+    let mut lines = secret::lines(bytes)?;
+    if lines.len() > 1 {
+        lines.retain(|(_, line)| !line.starts_with('#'));
+    }
+    Ok(lines)
+}
+
+/// Makes `root` accept what the file holds, until the process ends. The thread is its own because the disk may hang.
+pub(super) fn keep_current(path: PathBuf, root: RootToken) -> std::io::Result<()> {
+    // A pipe gives its content only once.
+    if !path.is_file() {
+        return Ok(());
+    }
+    let mut watch = Watch::new(path, root);
+    let work = move || {
+        loop {
+            watch.look();
+            std::thread::sleep(LOOK_EVERY);
+        }
+    };
+    std::thread::Builder::new()
+        .name("root-token".to_owned())
+        .spawn(work)
+        .map(drop)
+}
+
+type Reading = Result<Vec<RootToken>, String>;
+
+struct Watch {
+    path: PathBuf,
+    root: RootToken,
+    last: Option<Reading>,
+    /// What was last applied, or warned of.
+    settled: Option<Reading>,
+}
+
+impl Watch {
+    fn new(path: PathBuf, root: RootToken) -> Self {
+        Self {
+            path,
+            root,
+            last: None,
+            settled: None,
+        }
+    }
+
+    fn look(&mut self) {
+        let reading = read(&self.path);
+        let is_steady = self.last.replace(reading.clone()).as_ref() == Some(&reading);
+        if !is_steady || self.settled.as_ref() == Some(&reading) {
+            return;
+        }
+        match &reading {
+            Ok(tokens) => {
+                self.root.accept_only(tokens);
+                tracing::info!(tokens = tokens.len(), "the root tokens of the file are in use");
+            }
+            Err(why) => tracing::warn!(
+                why,
+                "the root token's file cannot be used: the earlier tokens still count"
+            ),
+        }
+        self.settled = Some(reading);
+    }
 }
 
 /// A file that others than its owner can read is a secret no more.
@@ -48,7 +150,12 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("token");
         let variable = || Some(TOKEN.replace('0', "x"));
-        for text in [TOKEN.to_owned(), format!("{TOKEN}\n"), format!("{TOKEN}\r\n")] {
+        for text in [
+            TOKEN.to_owned(),
+            format!("\u{feff}{TOKEN} \r\n\r\n"),
+            format!("# since May\n{TOKEN}\n"),
+        ] {
+            assert_eq!(first_of(text.clone()), TOKEN);
             std::fs::write(&path, text).expect("a file");
             let token = find(Some(&path), variable()).expect("a token").expect("it is there");
             assert_eq!(token.text(), TOKEN);
@@ -64,9 +171,10 @@ mod tests {
         for text in [
             "",
             "short",
-            &format!("{TOKEN} "),
-            &format!("{TOKEN}\n\n"),
-            &format!("{TOKEN}\n{TOKEN}"),
+            &format!("{TOKEN} {TOKEN}"),
+            &format!("{TOKEN}\n0123"),
+            &format!("{TOKEN}\n").repeat(TOKENS_MAX + 1),
+            &format!("-----BEGIN CERTIFICATE-----\n{TOKEN}"),
         ] {
             std::fs::write(&path, text).expect("a file");
             let error = find(Some(&path), None).expect_err("a bad token").to_string();
@@ -78,6 +186,29 @@ mod tests {
         let missing = find(Some(&dir.path().join("nowhere")), Some(TOKEN.to_owned()));
         assert!(missing.expect_err("no file").to_string().contains("nowhere"));
         assert!(find(None, Some("short".to_owned())).is_err());
+    }
+
+    #[test]
+    fn only_a_steady_and_whole_file_changes_which_tokens_count() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let path = dir.path().join("token");
+        let (old, new) = (TOKEN, "n".repeat(48));
+        std::fs::write(&path, old).expect("a file");
+        let root = find(Some(&path), None).expect("a token").expect("it is there");
+        let mut watch = Watch::new(path.clone(), root.clone());
+        for (text, looks, counting) in [
+            (new[..40].to_owned(), 1, [true, false]),
+            (format!("{old}\n{new}\n"), 2, [true, true]),
+            (String::new(), 3, [true, true]),
+            (format!("{new}\nhalf"), 3, [true, true]),
+            (format!("#{old}\n{new}\n"), 2, [false, true]),
+        ] {
+            std::fs::write(&path, &text).expect("a file");
+            (0..looks).for_each(|_| watch.look());
+            assert_eq!([root.accepts(old), root.accepts(&new)], counting, "{text:?}");
+            assert!(!root.accepts(&new[..40]) && !root.accepts(&format!("#{old}")));
+        }
+        assert_eq!(parse(format!("#{old}\n").as_bytes()).expect("a token").len(), 1);
     }
 
     #[test]

@@ -2,15 +2,17 @@
 //! key of a TOML file, under the same name in each; the flag wins over the environment, the
 //! environment over the file, the file over the default.
 
+mod check;
+
 use std::net::{IpAddr, SocketAddr};
 use std::num::{NonZeroU8, NonZeroUsize};
 use std::path::{Path, PathBuf};
 
-use anyhow::Context;
 use ipnet::IpNet;
 use quorate_api::config::{FILE_BYTES_MAX, FILE_QUOTA_BYTES};
 use quorate_api::tls::KeyFiles;
 use quorate_api::{Accounts, SESSION_TTL_MS, origin_of};
+use quorate_client::secret;
 use quorate_state_machine::VERSION_MAX;
 use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;
@@ -19,7 +21,8 @@ use serde::Deserialize;
 
 use super::exit::Failure;
 use super::issuers::{self, IssuerSettings};
-use super::logging::{LogFormat, Logging};
+use super::logging::{self, LogFormat, Logging};
+use super::output::Output;
 use super::root_token;
 
 const EXAMPLES: &str = "\
@@ -42,6 +45,10 @@ pub(crate) struct Serve {
     /// A TOML file with settings
     #[arg(long, env = "QUORATE_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
+    /// Do not start: test the settings, secret files, certificates, addresses and data directory, and exit with 0 only
+    /// if the node would start. Run it as the node's user; the node may be running
+    #[arg(long)]
+    check: bool,
     #[command(flatten)]
     settings: Settings,
 }
@@ -217,8 +224,8 @@ enum SignUp {
 }
 
 impl Serve {
-    /// Runs the node until it is told to stop. `ca_file`: whom to trust at `https://` addresses.
-    pub(crate) fn run(self, ca_file: Option<PathBuf>) -> Result<(), Failure> {
+    /// Runs the node until it is told to stop, or only checks it. `ca_file`: whom to trust at `https://` addresses.
+    pub(crate) fn run(self, ca_file: Option<PathBuf>, output: &Output) -> Result<(), Failure> {
         let settings = match &self.config {
             Some(path) => self.settings.or(read_file(path)?),
             None => self.settings,
@@ -227,14 +234,24 @@ impl Serve {
         let worker_threads = settings
             .worker_threads
             .map_or_else(worker_threads_default, NonZeroU8::get);
-        let unguarded = settings.root_token_file.as_deref().and_then(root_token::advice);
+        let token_file = settings.root_token_file.clone();
         let mut config = settings
             .into_config()
-            .map_err(|error| Failure::Usage(error.to_string()))?;
+            .map_err(|error| Failure::Usage(secret::redact_quoted(&error.0)))?;
         config.tls.ca_file = ca_file;
+        let mut advice = config.advice();
+        advice.extend(token_file.as_deref().and_then(root_token::advice));
+        advice.extend(issuers::advice(&config.accounts.issuers));
+        if self.check {
+            logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
+            return check::run(&config, advice, output);
+        }
         let logging = Logging::start(format, filter.as_deref())?;
-        for advice in unguarded.into_iter().chain(config.advice()) {
+        for advice in advice {
             tracing::warn!("{advice}");
+        }
+        if let Some((path, root)) = token_file.zip(config.accounts.root_token.clone()) {
+            root_token::keep_current(path, root).map_err(Failure::local)?;
         }
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(worker_threads.into())
@@ -520,9 +537,9 @@ fn required<T>(value: Option<T>, name: &str) -> Result<T, InvalidConfig> {
 }
 
 fn read_file(path: &Path) -> Result<Settings, Failure> {
-    let text = std::fs::read_to_string(path)
-        .with_context(|| format!("failed to read {}", path.display()))
-        .map_err(|error| Failure::Usage(format!("{error:#}")))?;
+    let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("config: {why}")))?;
+    let text = String::from_utf8(secret::decoded(&bytes).into_owned())
+        .map_err(|_| Failure::Usage(format!("{}: it is not text: save it as UTF-8", path.display())))?;
     parse_file(&text).map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))
 }
 
@@ -530,6 +547,14 @@ fn parse_file(text: &str) -> Result<Settings, String> {
     toml::from_str(text).map_err(|error| {
         let line = error.span().map(|span| text[..span.start].matches('\n').count() + 1);
         let message = error.message().replace('\n', " ");
+        // A value may be a secret in the wrong place, and the line's number says enough.
+        let message = match message
+            .split_once(": string \"")
+            .zip(message.rsplit_once("\", expected "))
+        {
+            Some(((kind, _), (_, expected))) => format!("{kind}: a string, expected {expected}"),
+            None => secret::redact_quoted(&message),
+        };
         line.map_or(message.clone(), |line| format!("line {line}: {message}"))
     })
 }

@@ -1,0 +1,222 @@
+//! The authority in a folder of certificates: making it, issuing with it, and replacing it.
+//!
+//! `ca.crt` holds all authorities that count, and `ca.key` the key of the one that issues. During a change the files from
+//! before it are kept as `ca-old.crt` and `ca-old.key`.
+
+use std::fs::{self, OpenOptions};
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, anyhow, bail, ensure};
+use quorate_api::tls::{certified, facts};
+use quorate_client::secret;
+use quorate_client::tls::{pem, provider};
+use raft_node::peers::tls::host_of;
+use rcgen::{
+    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
+    date_time_ymd,
+};
+use rustls::RootCertStore;
+use rustls::client::verify_server_cert_signed_by_trust_anchor;
+use rustls::pki_types::UnixTime;
+use rustls::server::ParsedCertificate;
+
+use super::Node;
+
+/// In each certificate, for probes, proxies and people on the node's own machine.
+const LOCAL_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
+/// An authority lasts longer than any of the machines.
+pub(super) const CA_DAYS: u32 = 3650;
+/// Permissions of certificates, which everybody may see.
+pub(super) const PUBLIC: u32 = 0o644;
+/// Permissions of keys.
+pub(super) const SECRET: u32 = 0o600;
+/// Clocks of machines differ, at worst by a time zone and a day.
+const BEFORE: Duration = Duration::from_secs(48 * 3600);
+
+const END: &str = "-----END CERTIFICATE-----";
+
+pub(super) struct Authority {
+    issuer: Issuer<'static, KeyPair>,
+    /// Its own certificate, in PEM.
+    certificate: String,
+    expires_s: i64,
+}
+
+pub(super) fn exists(dir: &Path) -> bool {
+    dir.join("ca.crt").exists() || dir.join("ca.key").exists()
+}
+
+pub(super) fn create(dir: &Path) -> anyhow::Result<()> {
+    fs::create_dir_all(dir).with_context(|| format!("failed to make {}", dir.display()))?;
+    let (certificate, key) = new_authority()?;
+    write(&dir.join("ca.key"), &key, SECRET)?;
+    write(&dir.join("ca.crt"), &certificate, PUBLIC)
+}
+
+/// Makes an authority that issues from now on, and that counts beside the present one. The present key may be lost.
+pub(super) fn add(dir: &Path) -> anyhow::Result<()> {
+    ensure!(
+        !dir.join("ca-old.crt").exists(),
+        "the authority in {} is being changed already: go on with --renew, then --retire-authority",
+        dir.display()
+    );
+    let old = read(&dir.join("ca.crt"))?;
+    pem::certificates(old.as_bytes()).map_err(|why| anyhow!("{}: {why}", dir.join("ca.crt").display()))?;
+    let (certificate, key) = new_authority()?;
+    // In this order, an interruption leaves the old authority working, and `retire` undoes the rest.
+    if dir.join("ca.key").exists() {
+        write(&dir.join("ca-old.key"), &read(&dir.join("ca.key"))?, SECRET)?;
+    }
+    write(&dir.join("ca-old.crt"), &old, PUBLIC)?;
+    write(&dir.join("ca.crt"), &(certificate + &old), PUBLIC)?;
+    write(&dir.join("ca.key"), &key, SECRET)
+}
+
+/// Leaves only the authority that issues, once it has issued the certificates of all nodes in the folder.
+pub(super) fn retire(dir: &Path) -> anyhow::Result<()> {
+    ensure!(
+        dir.join("ca-old.crt").exists(),
+        "there is no old authority in {}: a change begins with --add-authority",
+        dir.display()
+    );
+    let authority = Authority::open(dir)?;
+    let mut behind = Vec::new();
+    for file in node_certificates(dir).with_context(|| format!("failed to list {}", dir.display()))? {
+        if !authority.has_issued(&read(&file)?) {
+            behind.push(file.display().to_string());
+        }
+    }
+    ensure!(
+        behind.is_empty(),
+        "these are not valid under the new authority: {}. Renew them with --renew and give them to their nodes; delete \
+         those of nodes that are gone",
+        behind.join(", ")
+    );
+    write(&dir.join("ca.crt"), &authority.certificate, PUBLIC)?;
+    for old in ["ca-old.key", "ca-old.crt"].map(|name| dir.join(name)) {
+        if old.exists() {
+            fs::remove_file(&old).with_context(|| format!("failed to remove {}", old.display()))?;
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn node_certificates(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        if name.starts_with("node-") && name.ends_with(".crt") {
+            files.push(dir.join(name));
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+fn read(file: &Path) -> anyhow::Result<String> {
+    let bytes = secret::read(file).map_err(anyhow::Error::msg)?;
+    Ok(String::from_utf8_lossy(&secret::decoded(&bytes)).into_owned())
+}
+
+impl Authority {
+    /// The one in `ca.crt` that `ca.key` belongs to.
+    pub(super) fn open(dir: &Path) -> anyhow::Result<Self> {
+        let (cert_file, key_file) = (dir.join("ca.crt"), dir.join("ca.key"));
+        let (all, key) = (read(&cert_file)?, read(&key_file)?);
+        pem::certificates(all.as_bytes()).map_err(|why| anyhow!("{}: {why}", cert_file.display()))?;
+        let der = pem::private_key(key.as_bytes()).map_err(|why| anyhow!("{}: {why}", key_file.display()))?;
+        let with_key = |text| Some((text, certified(str::as_bytes(text), key.as_bytes()).ok()?));
+        let Some((text, own)) = all.split_inclusive(END).find_map(with_key) else {
+            bail!(
+                "{} belongs to no certificate in {}",
+                key_file.display(),
+                cert_file.display()
+            );
+        };
+        let key = KeyPair::try_from(&der).map_err(|_| anyhow!("{}: this key cannot sign", key_file.display()))?;
+        let issuer = Issuer::from_ca_cert_der(&own.cert[0], key);
+        Ok(Self {
+            issuer: issuer.with_context(|| format!("{} is no authority's certificate", cert_file.display()))?,
+            certificate: format!("{}\n", text.trim()),
+            expires_s: facts(&own.cert[0]).map_err(anyhow::Error::msg)?.expires_s,
+        })
+    }
+
+    /// Whether the certificate in this PEM text is valid now, under this authority alone.
+    fn has_issued(&self, text: &str) -> bool {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(pem::certificates(self.certificate.as_bytes()).unwrap_or_default());
+        let algorithms = provider().signature_verification_algorithms.all;
+        let chain = pem::certificates(text.as_bytes()).unwrap_or_default();
+        let first = chain.first().and_then(|first| ParsedCertificate::try_from(first).ok());
+        first.is_some_and(|first| {
+            verify_server_cert_signed_by_trust_anchor(&first, &roots, &[], UnixTime::now(), algorithms).is_ok()
+        })
+    }
+
+    /// A certificate and its key.
+    pub(super) fn issue(&self, node: &Node, days: u32) -> anyhow::Result<[String; 2]> {
+        let mut names = vec![host_of(node.id)];
+        for host in node.hosts.iter().map(String::as_str).chain(LOCAL_HOSTS) {
+            if !names.iter().any(|name| name == host) {
+                names.push(host.to_owned());
+            }
+        }
+        let mut params = CertificateParams::new(names)?;
+        name(&mut params, &format!("Quorate node {}", node.id));
+        valid_for(&mut params, days);
+        let end = date_time_ymd(1970, 1, 1) + Duration::from_secs(u64::try_from(self.expires_s).unwrap_or(0));
+        params.not_after = params.not_after.min(end);
+        params.use_authority_key_identifier_extension = true;
+        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
+        // A node is both, to other nodes.
+        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        let key = KeyPair::generate()?;
+        let certificate = params.signed_by(&key, &self.issuer)?;
+        Ok([certificate.pem(), key.serialize_pem()])
+    }
+}
+
+/// A certificate and its key.
+fn new_authority() -> anyhow::Result<(String, String)> {
+    let mut params = CertificateParams::new([])?;
+    // Authorities of the same name are confused with each other, and errors then speak of signatures.
+    name(&mut params, &format!("Quorate CA {:08x}", rand::random::<u32>()));
+    valid_for(&mut params, CA_DAYS);
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
+    let key = KeyPair::generate()?;
+    Ok((params.self_signed(&key)?.pem(), key.serialize_pem()))
+}
+
+fn name(params: &mut CertificateParams, name: &str) {
+    params.distinguished_name = rcgen::DistinguishedName::new();
+    params.distinguished_name.push(DnType::CommonName, name);
+}
+
+fn valid_for(params: &mut CertificateParams, days: u32) {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let epoch = date_time_ymd(1970, 1, 1);
+    params.not_before = epoch + now.saturating_sub(BEFORE);
+    params.not_after = epoch + now + Duration::from_secs(u64::from(days) * 24 * 3600);
+}
+
+/// Writes the whole file or none, and puts it in the place of an earlier one.
+pub(super) fn write(file: &Path, content: &str, mode: u32) -> anyhow::Result<()> {
+    let new = file.with_extension("new");
+    let written = || {
+        // Left by a run that was cut off; it may be readable by others.
+        if new.exists() {
+            fs::remove_file(&new)?;
+        }
+        let mut options = OpenOptions::new();
+        let mut file_new = options.write(true).create_new(true).mode(mode).open(&new)?;
+        file_new.write_all(content.as_bytes())?;
+        file_new.sync_all()?;
+        fs::rename(&new, file)
+    };
+    written().with_context(|| format!("failed to write {}", file.display()))
+}

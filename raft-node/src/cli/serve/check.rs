@@ -1,0 +1,75 @@
+//! `quorate serve --check`: what a start would find, without binding an address or changing a file. The settings
+//! themselves were checked before, by the same code as for a start.
+
+mod addresses;
+mod certificates;
+mod files;
+
+use quorate_client::secret::redact;
+use raft_node::config::Config;
+use serde::Serialize;
+
+use crate::cli::exit::Failure;
+use crate::cli::output::{Output, visible};
+
+/// Each text names the setting, what is wrong, and what to do.
+#[derive(Debug, Default, Serialize)]
+struct Findings {
+    /// The node would not start, or others would refuse it.
+    errors: Vec<String>,
+    warnings: Vec<String>,
+    /// A process holds the data directory, and so probably the ports.
+    running: bool,
+}
+
+impl Findings {
+    fn error(&mut self, text: impl AsRef<str>) {
+        self.errors.push(redact(text.as_ref()).into_owned());
+    }
+
+    fn warn(&mut self, text: impl AsRef<str>) {
+        self.warnings.push(redact(text.as_ref()).into_owned());
+    }
+
+    /// The value, or none after its error was noted.
+    fn note<T>(&mut self, setting: &str, result: Result<T, String>) -> Option<T> {
+        result.map_err(|why| self.error(format!("{setting}: {why}"))).ok()
+    }
+}
+
+pub(super) fn run(config: &Config, advice: Vec<String>, output: &Output) -> Result<(), Failure> {
+    let mut findings = Findings::default();
+    advice.into_iter().for_each(|advice| findings.warn(advice));
+    files::check(config, &mut findings);
+    addresses::check(config, &mut findings);
+    certificates::check(config, &mut findings);
+
+    let printed = output.value(&findings, || {
+        let errors = findings.errors.iter().map(|text| format!("error: {}", visible(text)));
+        let warnings = findings
+            .warnings
+            .iter()
+            .map(|text| format!("warning: {}", visible(text)));
+        let verdict = findings.errors.is_empty().then(|| match findings.running {
+            true => format!(
+                "node {} is running, and would start again with these settings",
+                config.id
+            ),
+            false => format!("node {} would start", config.id),
+        });
+        errors.chain(warnings).chain(verdict).collect::<Vec<_>>().join("\n")
+    });
+    // The verdict goes first: a reader that has left, such as `head`, must not turn it into a 0.
+    match findings.errors.len() {
+        0 => printed,
+        count => Err(Failure::No(
+            422,
+            "invalid",
+            format!(
+                "node {} would not start or not be usable: {count} {}",
+                config.id,
+                if count == 1 { "error" } else { "errors" }
+            ),
+        )),
+    }
+}

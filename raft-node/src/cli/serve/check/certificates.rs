@@ -1,0 +1,108 @@
+//! Certificates against their key, their authority, their names and their dates.
+
+use std::path::Path;
+
+use quorate_api::address::{authority, is_encrypted};
+use quorate_api::tls::{ENDS_SOON_S, KeyFiles, Made, for_clients};
+use quorate_client::secret;
+use quorate_client::tls::{explain, pem, provider};
+use raft_node::clock::wall_ms;
+use raft_node::config::{Config, PeerFiles};
+use raft_node::peers::tls::examine;
+use raft_node::trust::trust;
+use rustls::RootCertStore;
+use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::server::ParsedCertificate;
+
+use super::Findings;
+
+const RENEW: &str = "replace it, for example with `quorate cert --renew ID=HOST`";
+
+pub(super) fn check(config: &Config, findings: &mut Findings) {
+    let authorities = config.tls.ca_file.as_deref().and_then(|file| {
+        let read = secret::read(file).and_then(|bytes| pem::certificates(&bytes));
+        findings.note("ca-file", read)
+    });
+    if let Some(files) = &config.tls.client {
+        client(config, files, authorities, findings);
+    }
+    if let Some(files) = &config.tls.peer {
+        peer(config.id, files, findings);
+    }
+    if config.join.iter().any(|url| is_encrypted(url)) {
+        findings.note("join", trust(&config.tls).map_err(|error| format!("{error:#}")));
+    }
+}
+
+fn client(
+    config: &Config,
+    files: &KeyFiles,
+    authorities: Option<Vec<CertificateDer<'static>>>,
+    findings: &mut Findings,
+) -> Option<()> {
+    let cert = findings.note("tls-cert", secret::read(&files.cert));
+    let key = findings.note("tls-key", secret::read(&files.key));
+    let made = judge("tls-cert", &files.cert, for_clients(&cert?, &key?), findings)?;
+    let (first, others) = made.cert.split_first()?;
+    let first = ParsedCertificate::try_from(first).map_err(|error| in_words(&error));
+    let first = findings.note("tls-cert", first)?;
+
+    let (host, _) = authority(&config.advertise_client_url)?.rsplit_once(':')?;
+    let host = ServerName::try_from(host.trim_matches(['[', ']'])).ok()?;
+    if let Err(error) = verify_server_name(&first, &host) {
+        let text = format!(
+            "tls-cert: {}, the host of this node's client URL; {RENEW}",
+            in_words(&error)
+        );
+        match is_encrypted(&config.advertise_client_url) {
+            true => findings.error(text),
+            false => findings.warn(text),
+        }
+    }
+    // Only --ca-file says whom the clients trust, and they may trust others too.
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(authorities?);
+    let algorithms = provider().signature_verification_algorithms.all;
+    if let Err(error) = verify_server_cert_signed_by_trust_anchor(&first, &roots, others, UnixTime::now(), algorithms) {
+        findings.warn(format!(
+            "tls-cert: clients that trust only --ca-file will refuse it: {}",
+            in_words(&error)
+        ));
+    }
+    Some(())
+}
+
+fn peer(id: u64, files: &PeerFiles, findings: &mut Findings) -> Option<()> {
+    let cert = findings.note("peer-tls-cert", secret::read(&files.own.cert));
+    let key = findings.note("peer-tls-key", secret::read(&files.own.key));
+    let ca = findings.note("peer-tls-ca", secret::read(&files.ca));
+    judge(
+        "peer-tls-cert",
+        &files.own.cert,
+        examine(&[cert?, key?, ca?], id),
+        findings,
+    )
+}
+
+/// What was made of the files, if others would take it.
+fn judge<T>(setting: &str, file: &Path, made: Result<Made<T>, String>, findings: &mut Findings) -> Option<T> {
+    let setting = format!("{setting}: {}", file.display());
+    let made = findings.note(&setting, made)?;
+    if let Some(flaw) = made.flaw {
+        findings.error(format!("{setting}: others would refuse it: {flaw}; {RENEW}"));
+        return None;
+    }
+    let left_s = made.expires_s - i64::try_from(wall_ms() / 1000).ok()?;
+    if left_s < ENDS_SOON_S {
+        let days = left_s.max(0) / (24 * 3600) + 1;
+        findings.warn(format!(
+            "{setting}: a certificate in it expires in less than {days} day(s); {RENEW}"
+        ));
+    }
+    Some(made.value)
+}
+
+fn in_words(error: &rustls::Error) -> String {
+    explain(error).unwrap_or_default()
+}

@@ -1,0 +1,214 @@
+//! The data directory, the audit file, and the key sets of issuers.
+//!
+//! The code that opens a directory or an audit file also changes it. So it runs on a copy of the small parts that it reads.
+
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use anyhow::{Context, bail, ensure};
+use nix::unistd::{AccessFlags, access, geteuid};
+use quorate_api::KeySource;
+use quorate_client::secret;
+use quorate_storage::check_agreement;
+use quorate_storage::log::look_at_log;
+use quorate_storage::node_dir::NodeDir;
+use quorate_storage::state::look_at_state;
+use raft_node::audit::{Output, Target};
+use raft_node::config::Config;
+
+use super::Findings;
+
+/// Of a file at most so much is copied: the end of an audit, or all of a file that describes the data directory.
+const COPY_BYTES_MAX: u64 = 64 << 10;
+/// The folders of a data directory, and those of the log and the state in them. The uploads below are too many to look at.
+const DEPTH_MAX: u32 = 3;
+
+pub(super) fn check(config: &Config, findings: &mut Findings) {
+    let in_words = |error: anyhow::Error| error.to_string();
+    findings.running = is_locked(&config.data_dir.join("LOCK"));
+    let checked = data_dir(config, findings).map_err(in_words);
+    findings.note("data-dir", checked);
+    if let Some(Target::File(path)) = &config.audit {
+        let checked = audit(path, &config.data_dir, findings.running).map_err(in_words);
+        findings.note("audit", checked);
+    }
+    for issuer in &config.accounts.issuers {
+        if let KeySource::File(path) = &issuer.keys {
+            findings.note(&format!("issuer {:?}: jwks_file", issuer.issuer), key_set(path));
+        }
+    }
+}
+
+fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
+    let dir = &config.data_dir;
+    let is_there = |path: &&Path| path.symlink_metadata().is_ok();
+    let nearest = dir.ancestors().find(is_there).unwrap_or(Path::new("."));
+    ensure!(
+        nearest.is_dir(),
+        "{} is not a directory: name another one",
+        nearest.display()
+    );
+    writable(nearest, if nearest == dir { DEPTH_MAX } else { 0 })?;
+    let disk = nix::sys::statvfs::statvfs(nearest)?;
+    let free = disk.blocks_available().saturating_mul(disk.fragment_size());
+    if free < config.disk_free_min {
+        findings.warn(format!(
+            "data-dir: {} MiB are free, less than disk-free-min, so the node would refuse writes: make room",
+            free >> 20
+        ));
+    }
+    if nearest != dir {
+        return Ok(());
+    }
+    let owner = dir.metadata()?.uid();
+    if geteuid().is_root() && owner != 0 {
+        findings.warn(format!(
+            "data-dir: it belongs to user {owner}, and root may read everything: run the check as that user to test \
+             permissions"
+        ));
+    }
+    let copy = scratch()?;
+    let checked = contents(config, copy.path(), findings);
+    checked.map_err(|error| renamed(&error, copy.path(), dir))
+}
+
+fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Result<()> {
+    let dir = &config.data_dir;
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let (from, to) = (entry.path(), copy.join(entry.file_name()));
+        let copied = from.metadata().and_then(|found| match found {
+            _ if found.is_dir() => fs::create_dir(to),
+            _ if found.is_file() && found.len() <= COPY_BYTES_MAX => fs::copy(&from, to).map(drop),
+            _ => Ok(()),
+        });
+        match copied {
+            // A running node replaces files.
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                bail!("failed to read {}: {error}", from.display())
+            }
+            _ => {}
+        }
+    }
+    let opened = NodeDir::open(copy, config.id)?;
+    // The log and the state of a running node change while they are read.
+    if findings.running {
+        return Ok(());
+    }
+    let applied = look_at_state(&dir.join("state"), |_, applied| applied.clone())?.unwrap_or_default();
+    if opened.seed().is_some() {
+        return Ok(());
+    }
+    if dir.join("log/CURRENT").exists() {
+        findings.warn("data-dir: the log was not tested: it has format 1, which cannot be read without changing it");
+        return Ok(());
+    }
+    let log = look_at_log(&dir.join("log"), 0, &mut |_| ())?;
+    let has_begun = applied.last.is_some() || dir.join("log.mark").exists();
+    if let Some(lost) = log.lost.filter(|_| has_begun) {
+        bail!(
+            "{} has lost acknowledged data ({lost}): replace this node by one with a new id and an empty directory",
+            dir.join("log").display()
+        );
+    }
+    // The state is ahead of the log only if it is exactly a snapshot that was just installed.
+    let pointer = fs::read_to_string(dir.join("state/POINTER")).unwrap_or_default();
+    let installed = applied
+        .last
+        .filter(|last| pointer.contains(&format!("installed {last}\n")));
+    Ok(check_agreement(&opened, &log.state, applied.last, installed)?)
+}
+
+/// Whether this user may read and write it, and what lies in it down to this depth.
+fn writable(path: &Path, depth: u32) -> anyhow::Result<()> {
+    // RocksDB never writes to a table again, and the node does not use lost+found.
+    let mode = match path.extension() {
+        _ if path.ends_with("lost+found") => return Ok(()),
+        _ if path.is_dir() => AccessFlags::W_OK | AccessFlags::X_OK,
+        Some(extension) if extension == "sst" => AccessFlags::R_OK,
+        _ => AccessFlags::R_OK | AccessFlags::W_OK,
+    };
+    match access(path, mode) {
+        // A running node removes files.
+        Ok(()) | Err(nix::Error::ENOENT) => {}
+        Err(error) => bail!(
+            "this user cannot write to {} ({}): give it to the node's user (chown -R), on a writable disk",
+            path.display(),
+            error.desc()
+        ),
+    }
+    let mut below = fs::read_dir(path).into_iter().flatten().flatten();
+    match depth == 0 || path.ends_with("files") {
+        true => Ok(()),
+        false => below.try_for_each(|entry| writable(&entry.path(), depth - 1)),
+    }
+}
+
+fn audit(path: &Path, data_dir: &Path, running: bool) -> anyhow::Result<()> {
+    let shown = path.display();
+    if !path.exists() {
+        let folder = path.parent().filter(|folder| *folder != Path::new(""));
+        let folder = folder.unwrap_or(Path::new("."));
+        let hint = if folder == data_dir {
+            ", which opens the audit before it makes its data directory"
+        } else {
+            ""
+        };
+        ensure!(
+            folder.is_dir(),
+            "there is no folder {}: make it for the node{hint}",
+            folder.display()
+        );
+        return writable(folder, 0);
+    }
+    ensure!(
+        path.is_file(),
+        "{shown} is not a plain file; `--audit -` writes to standard output"
+    );
+    ensure!(
+        running || !is_locked(path),
+        "another node writes to {shown}: give each its own file"
+    );
+    // Not `access`, which refuses a file that may only grow.
+    let file = File::options().read(true).append(true).open(path);
+    let mut file =
+        file.map_err(|error| anyhow::anyhow!("failed to open {shown}: {error}; give it to the node's user"))?;
+    let mut end = Vec::new();
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(COPY_BYTES_MAX)))?;
+    file.take(COPY_BYTES_MAX).read_to_end(&mut end)?;
+    let folder = scratch()?;
+    let copy = folder.path().join("audit");
+    fs::write(&copy, end)?;
+    let opened = Output::open(&Target::File(copy.clone()));
+    opened.map(drop).map_err(|error| renamed(&error, &copy, path))
+}
+
+fn key_set(path: &Path) -> Result<(), String> {
+    let set = serde_json::from_slice::<serde_json::Value>(&secret::read(path)?);
+    match set.is_ok_and(|set| set["keys"].is_array()) {
+        true => Ok(()),
+        false => Err(format!(
+            "{} is no JSON Web Key Set, so nobody could sign in: save the issuer's {{\"keys\": […]}} as UTF-8",
+            path.display()
+        )),
+    }
+}
+
+/// Whether another process holds the lock on this file. A free lock is taken for the time of one system call.
+fn is_locked(path: &Path) -> bool {
+    File::open(path).is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
+}
+
+fn scratch() -> anyhow::Result<tempfile::TempDir> {
+    tempfile::tempdir().context("it was not tested: the check needs a temporary folder; name a writable one in TMPDIR")
+}
+
+/// The error about a copy, as one about the original.
+fn renamed(error: &anyhow::Error, copy: &Path, original: &Path) -> anyhow::Error {
+    let text = error
+        .to_string()
+        .replace(&*copy.to_string_lossy(), &original.to_string_lossy());
+    anyhow::anyhow!("{}", text.trim_start_matches("audit: "))
+}
