@@ -3,8 +3,10 @@
 
 mod ending;
 mod limits;
+mod one_node;
 mod request;
 
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
@@ -149,7 +151,7 @@ impl Client {
             }
             let usual = self.options.attempt.min(REQUEST_TIMEOUT_MAX) + GRACE + request.wait;
             let budget = usual.min(deadline - now);
-            let attempt = self.attempt(request, &choice, budget, take, uncertain);
+            let attempt = self.attempt(request, &choice, budget, deadline, take, uncertain);
             let mut again = match attempt.await {
                 Verdict::Done(opened) => {
                     self.shared.route().served(choice.index, request.is_write());
@@ -199,12 +201,14 @@ impl Client {
         }
     }
 
-    /// `uncertain`: an earlier attempt may have been applied.
+    /// An answer that keeps arriving may take longer than `budget`, until `deadline`. `uncertain`: an earlier attempt
+    /// may have been applied.
     async fn attempt(
         &self,
         request: &Request,
         choice: &Choice,
         budget: Duration,
+        deadline: Instant,
         take: Take,
         uncertain: bool,
     ) -> Verdict {
@@ -239,6 +243,7 @@ impl Client {
             };
             builder = builder.header(CONTENT_LENGTH, uploading.upload.bytes()).body(body);
         }
+        let received = AtomicUsize::new(0);
         let exchange = async {
             let mut response = match builder.send().await {
                 Ok(response) => response,
@@ -260,7 +265,7 @@ impl Client {
                     body: Bytes::new(),
                 }));
             }
-            match read_body(&mut response).await {
+            match read_body(&mut response, &received).await {
                 Ok(body) => judge(request, response, node, body, uncertain),
                 Err(detail) => Verdict::Again(Again::lost(detail, true)),
             }
@@ -270,21 +275,41 @@ impl Client {
             true => &WHILE_IT_WORKS,
             false => &WHILE_IT_WAITS,
         };
+        let received_bytes = || received.load(Ordering::Relaxed);
+        let overdue = async {
+            request.overdue(budget).await;
+            let mut before = 0;
+            while received_bytes() > before && Instant::now() < deadline {
+                before = received_bytes();
+                tokio::time::sleep_until(deadline.min(Instant::now() + budget).into()).await;
+            }
+        };
+        // A long answer may fill the line, so that probes fail.
+        let unable = async {
+            loop {
+                let before = received_bytes();
+                let detail = self.unable(url, probes).await;
+                if received_bytes() == before {
+                    return detail;
+                }
+            }
+        };
         tokio::select! {
             biased;
             verdict = exchange => verdict,
-            () = request.overdue(budget) => Verdict::Again(Again {
+            () = overdue => Verdict::Again(Again {
                 cut_short: true,
                 ..Again::lost(format!("no answer within {} ms", budget.as_millis()), true)
             }),
-            detail = self.unable(url, probes) => Verdict::Again(Again::lost(detail, true)),
+            detail = unable => Verdict::Again(Again::lost(detail, true)),
         }
     }
 
     /// Ends when the probes of a node have failed for some time: a machine that is gone, or a process that stands
     /// still, closes no connection. The request then goes on at another node, under its key.
     async fn unable(&self, url: &str, probes: &Probes) -> String {
-        let asks = self.with_times(probes.time, probes.time);
+        let time = probes.time.max(self.probe_time_min);
+        let asks = self.with_times(time, time);
         let mut failures = 0;
         loop {
             tokio::time::sleep(probes.pause).await;
@@ -319,11 +344,6 @@ impl Client {
 
     /// Asks one node once, without failover, and without a body.
     pub(crate) async fn once(&self, url: &str, request: &Request) -> Result<Bytes, Error> {
-        Ok(self.once_with_headers(url, request).await?.1)
-    }
-
-    /// The same, with what the answer's headers say.
-    pub(crate) async fn once_with_headers(&self, url: &str, request: &Request) -> Result<(HeaderMap, Bytes), Error> {
         let budget = self.options.attempt.min(self.options.deadline);
         let exchange = async {
             let sent = self
@@ -334,7 +354,7 @@ impl Client {
                 .send()
                 .await;
             let mut response = sent.map_err(|error| cause(&error))?;
-            let body = read_body(&mut response).await?;
+            let body = read_body(&mut response, &AtomicUsize::new(0)).await?;
             Ok::<_, String>((response, body))
         };
         let unavailable = |detail| Error::Unavailable { detail, problem: None };
@@ -342,14 +362,19 @@ impl Client {
         let (response, body) = answer
             .map_err(|_| unavailable(format!("no answer within {} ms", budget.as_millis())))?
             .map_err(unavailable)?;
-        match judge(request, response, 0, body, false) {
-            Verdict::Done(opened) => Ok((opened.response.headers().clone(), opened.body)),
-            Verdict::Final(error) => Err(error),
-            Verdict::Again(again) => Err(Error::Unavailable {
-                detail: again.detail,
-                problem: again.problem,
-            }),
-        }
+        Ok(outcome(request, response, body)?.1)
+    }
+}
+
+/// The result of a request that is not repeated at another node.
+fn outcome(request: &Request, response: reqwest::Response, body: Bytes) -> Result<(HeaderMap, Bytes), Error> {
+    match judge(request, response, 0, body, false) {
+        Verdict::Done(opened) => Ok((opened.response.headers().clone(), opened.body)),
+        Verdict::Final(error) => Err(error),
+        Verdict::Again(again) => Err(Error::Unavailable {
+            detail: again.detail,
+            problem: again.problem,
+        }),
     }
 }
 
@@ -431,13 +456,15 @@ fn problem(status: StatusCode, body: &[u8]) -> Problem {
     })
 }
 
-async fn read_body(response: &mut reqwest::Response) -> Result<Bytes, String> {
+/// Keeps `received` at the number of bytes that have arrived.
+async fn read_body(response: &mut reqwest::Response, received: &AtomicUsize) -> Result<Bytes, String> {
     let mut body = BytesMut::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| cause(&error))? {
         if body.len() + chunk.len() > BODY_BYTES_MAX {
             return Err(format!("the answer is larger than {BODY_BYTES_MAX} bytes"));
         }
         body.extend_from_slice(&chunk);
+        received.store(body.len(), Ordering::Relaxed);
     }
     Ok(body.freeze())
 }

@@ -68,6 +68,8 @@ pub struct Client {
     /// The key of the next write, where the caller chose it.
     pub(crate) key: Option<String>,
     pub(crate) limits: Limits,
+    /// The least time that a node gets to answer a probe.
+    pub(crate) probe_time_min: Duration,
 }
 
 #[derive(Debug)]
@@ -83,6 +85,8 @@ pub(crate) struct Shared {
 
 /// The cluster is asked for URLs at most so often, and by one task at a time.
 const LEARN_PAUSE: Duration = Duration::from_secs(2);
+/// For a connection or a probe on a slow line, where a round trip may take a second.
+const SLOW_CONNECT: Duration = Duration::from_secs(5);
 
 impl Client {
     /// `endpoints` are client URLs of one or more nodes (`http://host:port` or `https://host:port`; without a
@@ -154,6 +158,7 @@ impl Client {
             identity,
             key: None,
             limits: Limits::default(),
+            probe_time_min: Duration::ZERO,
         })
     }
 
@@ -224,6 +229,25 @@ impl Client {
             options: Arc::new(options),
             ..self.clone()
         }
+    }
+
+    /// The same client for a line with long round trips, or one that its own transfers fill. It waits 5 s for a
+    /// connection or a sign of life, and so notices a hung node later. It has its own connections.
+    ///
+    /// # Errors
+    /// Those of [`Client::new`].
+    pub fn for_slow_line(&self) -> Result<Self, Error> {
+        let options = Options {
+            connect: self.options.connect.max(SLOW_CONNECT),
+            ..(*self.options).clone()
+        };
+        let Self { shared, options, .. } = Self::build(&self.endpoints(), options, self.shared.trust.clone())?;
+        Ok(Self {
+            shared,
+            options,
+            probe_time_min: SLOW_CONNECT,
+            ..self.clone()
+        })
     }
 
     /// A client for each of the [`Client::endpoints`], which asks that node first, with other options. They trust the

@@ -33,7 +33,12 @@ pub(crate) struct Route {
 #[derive(Debug)]
 struct Node {
     url: String,
+    /// The node that answered here last, or that advertises this URL.
     id: Option<u64>,
+    /// A member of the cluster has this URL as its own.
+    is_advertised: bool,
+    /// Several nodes have answered here.
+    is_balancer: bool,
     /// Failures since the last answer.
     failures: u32,
     /// Left alone until then.
@@ -76,7 +81,8 @@ impl Route {
     /// left alone are passed over, and when all are, the one that is free first is waited for.
     pub(crate) fn choose(&self, write: bool, now: Instant) -> Choice {
         let count = self.nodes.len();
-        let leader = if write { self.leader } else { None };
+        // The nodes behind a load balancer often cannot be reached directly. They forward writes to the leader.
+        let leader = self.leader.filter(|_| write && !self.is_balancer(self.preferred));
         let order = leader
             .into_iter()
             .chain((0..count).map(|step| (self.preferred + step) % count));
@@ -95,7 +101,9 @@ impl Route {
     /// known yet.
     pub(crate) fn hear(&mut self, index: usize, hints: Hints) -> bool {
         if hints.node.is_some() {
-            self.nodes[index].id = hints.node;
+            let node = &mut self.nodes[index];
+            node.is_balancer |= !node.is_advertised && node.id.is_some() && node.id != hints.node;
+            node.id = hints.node;
         }
         if let Some(leader) = hints.leader {
             self.leader = leader.and_then(|id| self.nodes.iter().position(|node| node.id == Some(id)));
@@ -140,7 +148,7 @@ impl Route {
             let known = self
                 .nodes
                 .iter()
-                .position(|node| node.id == Some(member.id) || node.url == url);
+                .position(|node| node.id == Some(member.id) && !node.is_balancer || node.url == url);
             match known {
                 Some(index) => self.nodes[index].id = Some(member.id),
                 None if self.nodes.len() < NODES_MAX => {
@@ -151,16 +159,29 @@ impl Route {
                 }
                 None => {}
             }
+            if let Some(node) = self.nodes.iter_mut().find(|node| node.url == url) {
+                (node.is_advertised, node.is_balancer) = (true, false);
+            }
         }
         if let Some(leader) = cluster.leader {
             self.leader = self.nodes.iter().position(|node| node.id == Some(leader));
         }
     }
 
-    /// Where the node was reached, or else what it says of itself.
-    pub(crate) fn url_of(&self, id: u64) -> Option<String> {
-        let node = self.nodes.iter().find(|node| node.id == Some(id))?;
-        Some(node.url.clone())
+    /// The URLs that lead to a node, with their indexes: where it has answered, load balancers, and its own.
+    /// `with_guesses`: followed by all that may be a load balancer.
+    pub(crate) fn urls_for(&self, id: u64, with_guesses: bool) -> Vec<(usize, String)> {
+        let nodes = self.nodes.iter().enumerate();
+        let (known, others): (Vec<_>, Vec<_>) = nodes.partition(|(_, node)| node.id == Some(id) || node.is_balancer);
+        let guesses = others
+            .into_iter()
+            .filter(|(_, node)| with_guesses && !node.is_advertised);
+        let all = known.into_iter().chain(guesses);
+        all.map(|(index, node)| (index, node.url.clone())).collect()
+    }
+
+    pub(crate) fn is_balancer(&self, index: usize) -> bool {
+        self.nodes[index].is_balancer
     }
 
     pub(crate) fn nodes(&self) -> usize {
@@ -177,6 +198,8 @@ impl Node {
         Self {
             url,
             id: None,
+            is_advertised: false,
+            is_balancer: false,
             failures: 0,
             not_before: None,
         }
@@ -291,7 +314,7 @@ mod tests {
         );
         assert_eq!(route.choose(true, now).url, "http://n3");
         assert_eq!(
-            [1, 3, 4].map(|id| route.url_of(id)),
+            [1, 3, 4].map(|id| route.urls_for(id, false).pop().map(|(_, url)| url)),
             [Some("http://n1".to_owned()), Some("http://n3".to_owned()), None]
         );
         assert!(!route.hear(0, hints(1, 3)));
@@ -303,6 +326,29 @@ mod tests {
             }
         ));
         assert_eq!(route.choose(true, now).index, 0, "the leader is not known any more");
+    }
+
+    #[test]
+    fn a_url_at_which_several_nodes_answer_leads_to_all_of_them() {
+        let (mut route, now) = (Route::new(vec!["http://front".to_owned()], false), Instant::now());
+        let urls = |route: &Route, id, with_guesses| -> Vec<String> {
+            let urls = route.urls_for(id, with_guesses).into_iter();
+            urls.map(|(_, url)| url).collect()
+        };
+        route.hear(0, hints(1, 3));
+        route.learn(&cluster(
+            Some(3),
+            &[(1, "http://n1"), (2, "http://n2"), (3, "http://n3")],
+        ));
+        assert_eq!(urls(&route, 2, false), ["http://n2"]);
+        assert_eq!(urls(&route, 2, true), ["http://n2", "http://front"]);
+        assert_eq!(route.choose(true, now).url, "http://n3");
+        route.hear(0, hints(3, 2));
+        assert_eq!(urls(&route, 2, false), ["http://front", "http://n2"]);
+        assert_eq!(route.choose(true, now).url, "http://front");
+        // A new node at the URL of an old one is no load balancer.
+        route.hear(1, hints(4, 2));
+        assert_eq!(urls(&route, 1, true), ["http://front"]);
     }
 
     /// A token that was given for encrypted connections goes over no other.

@@ -101,14 +101,34 @@ async fn create(call: Call) -> Result<Response, Problem> {
 
 /// Where the caller has reached the store. Only the caller gets it back, so its own headers can be believed.
 fn origin(call: &Call) -> String {
-    let text = |name: &str| call.parts.headers.get(name)?.to_str().ok();
+    // Each proxy appends to these lists, so the first element is the caller's.
+    let first = |name: &str| Some(call.parts.headers.get(name)?.to_str().ok()?.split(',').next()?.trim());
+    // RFC 7239.
+    let forwarded = |name: &str| {
+        let mut pairs = first("forwarded")?.split(';').filter_map(|pair| pair.split_once('='));
+        let (_, value) = pairs.find(|(key, _)| key.trim().eq_ignore_ascii_case(name))?;
+        Some(value.trim().trim_matches('"'))
+    };
     let of_a_node = call.app.replica.client_urls().into_iter().next().unwrap_or_default();
-    let host = text(header::HOST.as_str()).and_then(|host| host.parse::<Authority>().ok());
-    let Some(host) = call.parts.uri.authority().cloned().or(host) else {
+    let uri = &call.parts.uri;
+    let hosts = [
+        first("x-forwarded-host"),
+        forwarded("host"),
+        uri.authority().map(Authority::as_str),
+        first(header::HOST.as_str()),
+    ];
+    let mut hosts = hosts.into_iter().flatten().filter(|host| !host.contains('@'));
+    let Some(host) = hosts.find_map(|host| host.parse::<Authority>().ok()) else {
         return of_a_node.trim_end_matches('/').to_owned();
     };
-    let is_secure = text("x-forwarded-proto").unwrap_or(&of_a_node).starts_with("https");
-    format!("{}://{host}", if is_secure { "https" } else { "http" })
+    let scheme = first("x-forwarded-proto").or(forwarded("proto")).or(uri.scheme_str());
+    let is_secure = scheme.unwrap_or(&of_a_node).to_ascii_lowercase().starts_with("https");
+    let scheme = if is_secure { "https" } else { "http" };
+    match first("x-forwarded-port").and_then(|port| port.parse::<u16>().ok()) {
+        // A proxy behind another one reports 80 also for a caller that used 443.
+        Some(port) if host.port().is_none() && ![0, 80, 443].contains(&port) => format!("{scheme}://{host}:{port}"),
+        _ => format!("{scheme}://{host}"),
+    }
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {

@@ -27,6 +27,36 @@ async fn messages(node: &Node) -> Value {
 }
 
 #[tokio::test]
+async fn the_url_begins_as_the_callers_request_did() {
+    let node = Node::furnished().await;
+    for (said, origin) in [
+        ("", "http://inner"),
+        ("x-forwarded-proto: HTTPS, http", "https://inner"),
+        ("x-forwarded-proto: https|x-forwarded-port: 8443", "https://inner:8443"),
+        ("x-forwarded-proto: https|x-forwarded-port: 80", "https://inner"),
+        (
+            "x-forwarded-host: chat.test:81, edge|x-forwarded-port: 82",
+            "http://chat.test:81",
+        ),
+        (
+            "forwarded: for=192.0.2.1; Proto=https;host=\"[::1]:444\", proto=http",
+            "https://[::1]:444",
+        ),
+        (
+            "x-forwarded-host: a b|forwarded: host=x@y|x-forwarded-port: none",
+            "http://inner",
+        ),
+    ] {
+        let said = said.split('|').filter_map(|header| header.split_once(": "));
+        let headers: Vec<_> = said.chain([("host", "inner")]).collect();
+        let body = json!({"name": "builds", "sender": "ann"}).to_string();
+        let made = node.send("POST", ALL, &headers, body).await.expect(201).json();
+        let url = made["url"].as_str().unwrap();
+        assert_eq!(url.split_once("/in/").unwrap().0, origin, "{headers:?}");
+    }
+}
+
+#[tokio::test]
 async fn the_url_is_enough_to_post_as_tools_post_to_slack() {
     let open = Node::furnished().await;
     let path = create(&open, "builds").await;

@@ -1,5 +1,5 @@
 """What apps need of a proxy in front of the nodes, tried with each of ours: streams, WebSockets, long polls, the
-caller's address, and that no write is sent twice. Nodes listen on the ports that are given.
+caller's address, hooks, backups, and that no write is sent twice. Nodes listen on the ports that are given.
 
     fronts.py FOLDER CERTIFICATE PORT PORT PORT
 """
@@ -9,7 +9,9 @@ import contextlib
 import http.server
 import itertools
 import json
+import os
 import pathlib
+import subprocess
 import sys
 import threading
 import time
@@ -65,6 +67,28 @@ def large_file(client):
     file = client.must("POST", "/v1/files", content)
     link = client.must("POST", f"/v1/files/{file['id']}/link")
     assert json.load(client.open("GET", link["url"])) == content
+
+
+def incoming_hook(client, port, room):
+    """Its URL leads through the proxy."""
+    url = client.must("POST", f"/v1/rooms/{room}/incoming", {"name": "builds"})["url"]
+    assert url.startswith(f"https://127.0.0.1:{port}/in/"), url
+
+
+def commands(proxy, folder, nodes):
+    """Those that need one particular node. They know only the proxy's address, and need a certificate of an authority."""
+    folder.mkdir()
+
+    def quorate(*words, **env):
+        done = subprocess.run([os.environ["QUORATE_BIN"], *words], cwd=folder, env=env, capture_output=True, text=True)
+        assert done.returncode == 0, f"{proxy.name}: {words}: {done.stderr}"
+
+    quorate("cert", "1=127.0.0.1")
+    certificate = folder / "all.pem"
+    certificate.write_text("".join((folder / "certs" / name).read_text() for name in ("node-1.crt", "ca.crt", "node-1.key")))
+    with proxy.run(folder / "proxy", certificate, nodes) as port:
+        for words in (["backup", "create", "backups"], ["backup", "verify", "backups"], ["node", "snapshot"]):
+            quorate(*words, QUORATE_ENDPOINTS=f"https://127.0.0.1:{port}", QUORATE_CA_FILE="certs/ca.crt")
 
 
 def closed(client):
@@ -170,16 +194,18 @@ def with_nodes(proxy, folder, certificate, nodes):
             for behaviour in (stream, long_poll, websocket)
         ]
         large_file(web.Client(port, certificate, user=reader))
+        incoming_hook(web.Client(port, certificate), port, room)
         closed(web.Client(port, certificate))
     return took[:2]
 
 
 def try_out(proxy, folder, certificate, nodes):
     streamed, polled = with_nodes(proxy, folder, certificate, nodes)
+    commands(proxy, folder / f"{proxy.name}-commands", nodes)
     with_dying_nodes(proxy, folder, certificate)
     return (
         f"{proxy.name}: an event took {streamed * 1000:.0f} ms in a stream, {polled * 1000:.0f} ms in a long poll; "
-        "WebSockets, files and addresses are right, and no write is sent twice"
+        "WebSockets, files, addresses, hooks and backups work, and no write is sent twice"
     )
 
 

@@ -59,15 +59,14 @@ impl Client {
         self.read(with_query(path(&["backup"])?, &[("level", level)])).await
     }
 
-    /// A piece, asked once, of the node that holds the backup. `not_found`: it holds it no longer.
+    /// A piece from the node that holds the backup, also through a load balancer. It may take any time while bytes
+    /// keep arriving. `not_found`: the node holds the backup no longer.
     ///
     /// # Errors
     /// [`Error::Invalid`] for a node whose URL this client has not learnt (see [`Client::cluster`]).
     pub async fn backup_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
-        let url = self.shared.route().url_of(node);
-        let url = url.ok_or_else(|| Error::Invalid(format!("the URL of node {node} is not known")))?;
         let request = Request::read(path(&["backup", backup, &piece.to_string()])?);
-        let (headers, bytes) = self.once_with_headers(&url, &request).await?;
+        let (headers, bytes) = self.ask_node(node, &request).await?;
         let sha256 = headers.get(SHA256_HEADER).and_then(|value| value.to_str().ok());
         match sha256 {
             Some(sha256) => Ok(BackupPiece {

@@ -1,6 +1,7 @@
 //! The cluster and its nodes.
 
 use reqwest::Method;
+use reqwest::header::DATE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -163,15 +164,20 @@ impl Client {
         Ok(leader)
     }
 
-    /// Has this one node begin a snapshot. It is asked once: another could not do it for it.
+    /// Has this one node begin a snapshot. Behind a load balancer, call [`Client::find_node`] first.
     ///
     /// # Errors
     /// [`Error::Invalid`] for a node whose URL this client has not learnt (see [`Client::cluster`]).
     pub async fn snapshot(&self, node: u64) -> Result<(), Error> {
-        let url = self.shared.route().url_of(node);
-        let url = url.ok_or_else(|| Error::Invalid(format!("the URL of node {node} is not known")))?;
         let request = Request::change(Method::POST, path(&["cluster", "snapshot"])?, None);
-        self.once(&url, &request).await.map(drop)
+        self.ask_node(node, &request).await.map(drop)
+    }
+
+    /// Looks for a URL at which this node answers, also through load balancers, and remembers it. Returns the
+    /// answer's `Date` header: the clock of the node, or of a proxy before it.
+    pub async fn find_node(&self, node: u64) -> Result<Option<String>, Error> {
+        let (headers, _) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
+        Ok(headers.get(DATE).and_then(|date| date.to_str().ok()).map(str::to_owned))
     }
 
     /// Has every node hash its state at one entry of the log, and compares. It takes as long as the

@@ -1,7 +1,7 @@
 //! `quorate node snapshot`: each node keeps its state in one piece, and forgets the log before it.
 
 use futures::future::join_all;
-use quorate_client::Client;
+use quorate_client::{Client, Error};
 use serde::Serialize;
 
 use super::parse_id;
@@ -40,7 +40,7 @@ impl Snapshot {
             return Err(Failure::not_found(format!("there is no node {id}")));
         }
         let ids = if self.ids.is_empty() { known } else { self.ids };
-        let answers = join_all(ids.iter().map(|id| client.snapshot(*id))).await;
+        let answers = begin(client, &ids).await;
         let said: Vec<Said> = ids
             .into_iter()
             .zip(answers)
@@ -50,16 +50,34 @@ impl Snapshot {
                 error: answer.err().map(|error| error.to_string()),
             })
             .collect();
-        output.table(&serde_json::json!({ "nodes": said }), &["id", "snapshot"], || {
+        let printed = output.table(&serde_json::json!({ "nodes": said }), &["id", "snapshot"], || {
             let row = |said: &Said| {
                 let how = said.error.clone().unwrap_or_else(|| "begun".to_owned());
                 vec![said.node.to_string(), how]
             };
             said.iter().map(row).collect()
-        })?;
+        });
         match said.iter().find_map(|said| Some((said.node, said.error.as_ref()?))) {
             Some((node, error)) => Err(Failure::unavailable(format!("node {node}: {error}"))),
-            None => Ok(()),
+            None => printed,
         }
     }
+}
+
+/// Asks each node where the client knows it. Then looks for the others behind load balancers.
+async fn begin(client: &Client, ids: &[u64]) -> Vec<Result<(), Error>> {
+    let answers = join_all(ids.iter().map(|id| client.snapshot(*id))).await;
+    let some_have_begun = answers.iter().any(Result::is_ok);
+    let again = ids.iter().zip(answers).map(async |(id, answer)| match answer {
+        // Its machine can be reached, so the node is probably down. Only a known load balancer is tried.
+        Err(Error::Unavailable { detail, .. }) if some_have_begun && detail.contains("Connection refused") => {
+            client.snapshot(*id).await
+        }
+        Err(Error::Unavailable { problem: None, .. } | Error::Invalid(_)) => {
+            client.find_node(*id).await?;
+            client.snapshot(*id).await
+        }
+        answer => answer,
+    });
+    join_all(again).await
 }

@@ -1,0 +1,196 @@
+//! Requests that only one node can serve, such as those for the pieces of a backup.
+//!
+//! A load balancer picks the node itself. Each answer names its node, so the client repeats the request until the
+//! right node answers. This needs no setting in the load balancer.
+
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use reqwest::header::{CONNECTION, HeaderMap, HeaderName, HeaderValue};
+
+use super::{BODY_BYTES_MAX, Request, cause, hints, outcome};
+use crate::client::Client;
+use crate::error::Error;
+
+/// Names the node that a request is for, so that another node can refuse it.
+const FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
+/// Answers of other nodes at a load balancer, after which the next URL is tried. A random choice among five nodes
+/// misses so often in fewer than one of a million calls.
+const MISSES_MAX: u32 = 64;
+/// The same at a URL where only one node has ever answered.
+const MISSES_AT_ONE_NODE_MAX: u32 = 12;
+/// A random pause up to this keeps parallel requests from following a round robin in step.
+const PAUSE_MAX: Duration = Duration::from_millis(10);
+
+impl Client {
+    /// Sends a request without a body to this node, at each URL that may lead to it. The time of an attempt bounds
+    /// each silence, not the whole answer.
+    pub(crate) async fn ask_node(&self, node: u64, request: &Request) -> Result<(HeaderMap, Bytes), Error> {
+        // A write is not sent to a URL on the mere chance that it leads to the node.
+        let urls = self.shared.route().urls_for(node, !request.is_write());
+        let mut failed = None;
+        for (index, url) in urls {
+            match self.ask_node_at(node, index, &url, request).await {
+                Ok((response, body)) => return outcome(request, response, body),
+                Err(detail) => drop(failed.get_or_insert(format!("{url}: {detail}"))),
+            }
+        }
+        Err(match failed {
+            Some(detail) => Error::Unavailable { detail, problem: None },
+            None => Error::Invalid(format!("the URL of node {node} is not known")),
+        })
+    }
+
+    async fn ask_node_at(
+        &self,
+        node: u64,
+        index: usize,
+        url: &str,
+        request: &Request,
+    ) -> Result<(reqwest::Response, Bytes), String> {
+        let silence_max = self.options.attempt.min(self.options.deadline);
+        let silent = |_| format!("no answer within {} ms", silence_max.as_millis());
+        let (began, mut misses) = (Instant::now(), 0);
+        let mut response = loop {
+            let mut builder = self
+                .shared
+                .http
+                .request(request.method.clone(), format!("{url}{}", request.path))
+                .headers(self.identity.clone())
+                .header(FOR_NODE, node);
+            if misses > 0 {
+                // A TCP load balancer picks another node only for another connection.
+                builder = builder.header(CONNECTION, HeaderValue::from_static("close"));
+            }
+            let sent = tokio::time::timeout(silence_max, builder.send()).await;
+            let response = sent.map_err(silent)?.map_err(|error| cause(&error))?;
+            let hints = hints(response.headers());
+            let misses_max = {
+                let mut route = self.shared.route();
+                route.hear(index, hints);
+                match route.is_balancer(index) {
+                    true => MISSES_MAX,
+                    false => MISSES_AT_ONE_NODE_MAX,
+                }
+            };
+            // An answer without a node is the proxy's own error.
+            let Some(other) = hints.node.filter(|other| *other != node) else {
+                break response;
+            };
+            misses += 1;
+            if misses >= misses_max || began.elapsed() >= self.options.deadline {
+                return Err(format!(
+                    "node {node} answered none of {misses} requests there; node {other} answered the last one"
+                ));
+            }
+            tokio::time::sleep(PAUSE_MAX.mul_f64(rand::random_range(0.0..=1.0))).await;
+        };
+        let mut body = Vec::new();
+        loop {
+            let chunk = tokio::time::timeout(silence_max, response.chunk()).await;
+            let Some(chunk) = chunk.map_err(silent)?.map_err(|error| cause(&error))? else {
+                return Ok((response, body.into()));
+            };
+            if body.len() + chunk.len() > BODY_BYTES_MAX {
+                return Err(format!("the answer is larger than {BODY_BYTES_MAX} bytes"));
+            }
+            body.extend_from_slice(&chunk);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::Options;
+    use crate::testing::{FakeNode, Reply, dead_url, problem};
+
+    /// A load balancer before nodes that cannot be reached directly. `pick` maps a request's number to its node.
+    /// Node 2 holds a backup.
+    async fn balancer(pick: fn(usize) -> u64) -> (FakeNode, Client) {
+        let mut nodes = Vec::new();
+        for id in 1..=3 {
+            nodes.push(
+                json!({"id": id, "client_url": dead_url().await, "peer_addr": "", "role": "voter",
+                              "state": "follower", "last_log": 1, "applied": 1, "lag": 0}),
+            );
+        }
+        let cluster = json!({"cluster_id": "c", "version": 4, "nodes": nodes, "term": 1, "failures_tolerated": 1,
+                             "changes": []});
+        let balancer = FakeNode::start(move |request, number| {
+            let (status, body) = match (request.path.as_str(), pick(number)) {
+                ("/v1/cluster" | "/livez", _) => (200, cluster.to_string()),
+                ("/v1/backup/b/1", 2) => (200, "piece".to_owned()),
+                _ => (404, problem(404, "not_found", "not_applied").to_string()),
+            };
+            let node = ("X-Quorate-Node", pick(number).to_string());
+            Reply::Whole(status, vec![node, ("X-Quorate-Sha256", "00".to_owned())], body)
+        })
+        .await;
+        let client = Client::new(&[&balancer.url], Options::default()).unwrap();
+        client.cluster().await.unwrap();
+        (balancer, client)
+    }
+
+    #[tokio::test]
+    async fn only_the_node_that_holds_a_backup_can_say_that_it_is_gone() {
+        let (_balancer, client) = balancer(|number| number as u64 % 3 + 1).await;
+        for _ in 0..3 {
+            assert_eq!(client.backup_piece(2, "b", 1).await.unwrap().bytes, "piece");
+        }
+        let gone = client.backup_piece(2, "other", 1).await.unwrap_err();
+        assert_eq!(gone.code(), Some("not_found"));
+    }
+
+    #[tokio::test]
+    async fn a_node_that_the_balancer_never_picks_is_unavailable() {
+        let (_balancer, client) = balancer(|number| [1, 3][number % 2]).await;
+        let failed = client.backup_piece(2, "b", 1).await.unwrap_err();
+        assert!(matches!(failed, Error::Unavailable { problem: None, .. }), "{failed}");
+    }
+
+    /// Sends the head and then `bytes` of 100 bytes, one every 30 ms.
+    async fn dripping(bytes: usize) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        tokio::spawn(async move {
+            let (mut socket, _) = listener.accept().await.unwrap();
+            socket.set_nodelay(true).unwrap();
+            assert!(socket.read(&mut [0; 4096]).await.unwrap() > 0);
+            let head = "HTTP/1.1 200 OK\r\nX-Quorate-Sha256: 00\r\nContent-Length: 100\r\n\r\n";
+            socket.write_all(head.as_bytes()).await.unwrap();
+            for _ in 0..bytes {
+                tokio::time::sleep(Duration::from_millis(30)).await;
+                socket.write_all(b"x").await.unwrap();
+            }
+            // Other connections, such as those of probes, get no answer.
+            std::future::pending::<()>().await;
+        });
+        url
+    }
+
+    /// The answers take 3 s. Server and client share a thread, so a busy machine delays both.
+    #[tokio::test]
+    async fn an_answer_may_take_longer_than_an_attempt_while_it_makes_progress() {
+        let client = async |bytes| {
+            let options = Options {
+                attempt: Duration::from_secs(2),
+                ..Options::default()
+            };
+            Client::new(&[dripping(bytes).await], options).unwrap()
+        };
+        let (slow, stalled, any_node) = (client(100).await, client(3).await, client(100).await);
+        let read = Request::read("/v1/rooms".to_owned());
+        let (slow, stalled, any_node) = tokio::join!(
+            slow.backup_piece(1, "b", 1),
+            stalled.backup_piece(1, "b", 1),
+            any_node.execute(&read)
+        );
+        assert_eq!((slow.unwrap().bytes.len(), any_node.unwrap().len()), (100, 100));
+        assert!(matches!(stalled, Err(Error::Unavailable { .. })), "{stalled:?}");
+    }
+}
