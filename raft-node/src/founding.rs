@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures::future::join_all;
-use quorate_state_machine::NewLife;
+use quorate_state_machine::{NewLife, SpaceId, query};
 use quorate_storage::log::{LogId, LogStore, Vote};
 use quorate_storage::state::{Applied, StateStore};
 use tokio::sync::{oneshot, watch};
@@ -37,13 +37,29 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// How often the node says what it waits for.
 const SAY_AFTER: Duration = Duration::from_secs(5);
 
+/// 2020-01-01. A clock that shows less was never set.
+const EARLIEST_US: u64 = 1_577_836_800_000_000;
+const DAY_US: u64 = 24 * 3600 * 1_000_000;
+
 /// Begins the new life of a stored state, which no node uses. It has no place in any log yet.
 pub fn begin_new_life<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
-    let mut life = NewLife::at(begins_us);
+    let revision = state.read_once(|view| query::standing(view, SpaceId::MAIN))?.revision;
+    let mut life = NewLife::at(beyond(revision.0, begins_us));
     while let Some(changes) = state.read_once(|view| life.next(view))? {
         state.write(changes, &Applied::default())?;
     }
     Ok(state.sync()?)
+}
+
+/// Where the revisions and ids of a new life begin: normally at the time. If a clock was or is wrong, the time may not
+/// be beyond the state's revision. The old cluster has probably used the next revisions, so at least a day is skipped.
+/// The rest varies with the time, so that two restores of one backup still differ.
+fn beyond(revision: u64, now_us: u64) -> u64 {
+    let used = revision.max(EARLIEST_US);
+    match now_us > used {
+        true => now_us,
+        false => used.saturating_add(DAY_US + now_us % (365 * DAY_US)),
+    }
 }
 
 /// Who founds a cluster.
@@ -272,6 +288,19 @@ mod tests {
     use crate::metrics::Metrics;
     use crate::peers::transport::Tcp;
     use crate::stores::open_stores;
+
+    #[test]
+    fn a_wrong_clock_gives_no_revision_twice() {
+        let now = EARLIEST_US + 2000 * DAY_US;
+        assert_eq!((beyond(7, now), beyond(now - 1, now)), (now, now));
+        for (revision, now) in [(now + 365 * DAY_US, now), (now, 0), (7, 60_000_000)] {
+            let (first, second) = (beyond(revision, now), beyond(revision, now + 1_000_000));
+            assert!(
+                first >= revision + DAY_US && second == first + 1_000_000,
+                "{revision}, {now}"
+            );
+        }
+    }
 
     /// Each start but the last one ends in a crash between the first membership and the end of the seed.
     #[tokio::test]

@@ -1,6 +1,8 @@
 //! Whether backups are still made. `quorate backup create` keeps the time of the newest whole one in each place among root's
 //! own data, and every node shows it. So somebody notices when they stop, also if the machine is gone that made them.
 
+use std::time::Instant;
+
 use anyhow::Context;
 use jiff::Timestamp;
 use prometheus::{IntGaugeVec, Opts, Registry};
@@ -10,6 +12,8 @@ use xxhash_rust::xxh3::xxh3_128;
 
 /// How the names of these values begin.
 const KEYS: &str = "newest-backup-";
+/// A backup that is dated more than this after the node learnt of it was dated by a wrong clock.
+const AHEAD_S_MAX: i64 = 300;
 
 /// The newest whole backup in a place that gets one so often.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,7 +58,8 @@ fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal>
 pub struct Shown {
     taken: IntGaugeVec,
     every: IntGaugeVec,
-    now: Vec<Newest>,
+    /// Each with the moment when this node first saw it.
+    now: Vec<(Newest, Instant)>,
 }
 
 impl Shown {
@@ -81,25 +86,34 @@ impl Shown {
     }
 
     pub fn set(&mut self, newest: Vec<Newest>) {
-        if newest == self.now {
-            return;
+        self.set_at(newest, Timestamp::now(), Instant::now());
+    }
+
+    fn set_at(&mut self, newest: Vec<Newest>, wall: Timestamp, now: Instant) {
+        if !newest.iter().eq(self.now.iter().map(|(known, _)| known)) {
+            self.taken.reset();
+            self.every.reset();
+            let with_seen = |newest: Newest| {
+                let known = self.now.iter().find(|(known, _)| *known == newest);
+                (newest, known.map_or(now, |(_, seen)| *seen))
+            };
+            self.now = newest.into_iter().map(with_seen).collect();
         }
-        self.taken.reset();
-        self.every.reset();
-        for Newest {
-            place,
-            taken_at,
-            every_s,
-        } in &newest
-        {
-            let Ok(taken_at) = taken_at.parse::<Timestamp>() else {
+        for (newest, seen) in &self.now {
+            let Ok(taken_s) = newest.taken_at.parse().map(Timestamp::as_second) else {
                 continue;
             };
-            self.taken.with_label_values(&[place]).set(taken_at.as_second());
-            let every_s = i64::try_from(*every_s).unwrap_or(i64::MAX);
-            self.every.with_label_values(&[place]).set(every_s);
+            // A time in the future would silence the alert about missing backups until then.
+            let seen_s = wall.as_second().saturating_sub_unsigned((now - *seen).as_secs());
+            let taken_s = if taken_s > seen_s + AHEAD_S_MAX {
+                seen_s
+            } else {
+                taken_s
+            };
+            self.taken.with_label_values(&[&newest.place]).set(taken_s);
+            let every_s = i64::try_from(newest.every_s).unwrap_or(i64::MAX);
+            self.every.with_label_values(&[&newest.place]).set(every_s);
         }
-        self.now = newest;
     }
 }
 
@@ -125,6 +139,23 @@ mod tests {
         assert!(text().contains(r#"quorate_backup_every_seconds{place="s3://b/chat"} 3600"#));
         shown.set(vec![newest("s3://b/chat")]);
         assert!(!text().contains("/backup") && text().contains("s3://b/chat"));
+    }
+
+    #[test]
+    fn a_backup_from_the_future_ages_from_when_it_was_seen() {
+        let mut shown = Shown::new(&Registry::new()).unwrap();
+        let newest = Newest {
+            place: "/backup".to_owned(),
+            taken_at: Timestamp::from_second(900_000).unwrap().to_string(),
+            every_s: 3600,
+        };
+        let began = Instant::now();
+        // At first this node's clock is the wrong one.
+        for (wall_s, elapsed_s, expected_s) in [(900_001, 0, 900_000), (5_060, 60, 5_000), (95_000, 90_000, 5_000)] {
+            let now = began + std::time::Duration::from_secs(elapsed_s);
+            shown.set_at(vec![newest.clone()], Timestamp::from_second(wall_s).unwrap(), now);
+            assert_eq!(shown.taken.with_label_values(&["/backup"]).get(), expected_s);
+        }
     }
 
     #[test]

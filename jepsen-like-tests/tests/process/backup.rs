@@ -1,6 +1,9 @@
 //! A backup that is taken while people write begins another cluster, which has all that was acknowledged before it; and
 //! one node begins another when the others are gone.
 
+mod balancer;
+mod clocks;
+
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
@@ -289,11 +292,36 @@ async fn an_interrupted_backup_goes_on_and_is_whole() {
     shown(None).await;
     quorate(&cluster, &["backup", "unschedule", text(&place)], 1).await;
 
-    // An old one that cannot be removed does not make the new one a failure.
+    // An old one that cannot be removed is a failure, but the new one is whole.
     std::fs::create_dir(backup.join("in the way")).unwrap();
-    let made = quorate(&cluster, &create, 0).await;
+    let made = quorate(&cluster, &create, 1).await;
     assert!(made.stderr.contains("is whole all the same"), "{made:?}");
     quorate(&cluster, &["backup", "verify", text(&place)], 0).await;
+}
+
+/// As after `| head -1`, or when a log collector has ended.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_closed_output_cuts_no_work_short() {
+    let cluster = Cluster::options().nodes(1).start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.create_room(1, "attic").await.unwrap();
+    let place = cluster.folder().join("backups");
+    let unread = |args: &[&str]| {
+        let (_, writer) = std::io::pipe().unwrap();
+        cluster.cli(args).stdout(writer).spawn().unwrap()
+    };
+    let mut schedule = unread(&["backup", "create", text(&place), "--every", "1s"]);
+    let second = eventually("a second backup begins", SOON, async || {
+        let backups = std::fs::read_dir(&place).into_iter().flatten().count();
+        (backups > 1).then_some(()).ok_or(format!("{backups} backups"))
+    });
+    second.await.unwrap();
+    schedule.kill().await.unwrap();
+
+    let restore = unread(&["backup", "restore", text(&place), "--room", "attic", "--to", "loft"]);
+    cli::finish(restore, RUN_TIMEOUT).await.unwrap();
+    let loft = cluster.expect(1, Call::get("/v1/rooms/loft"), 200).await.unwrap();
+    assert_eq!(loft.json().unwrap()["attributes"]["restoring_from"], Value::Null);
 }
 
 /// Has no rooms, and never answers who makes one or asks for users.

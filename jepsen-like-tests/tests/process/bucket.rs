@@ -1,11 +1,13 @@
 //! Backups in a bucket, as a server that speaks S3 keeps it: also when they are interrupted, and when the bucket is not theirs.
 
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+mod stores;
 
-use hyper::Request;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+
 use hyper::body::Incoming;
 use hyper::service::service_fn;
+use hyper::{HeaderMap, Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto::Builder;
 use quorate_torture::cli::{self, Output};
@@ -31,12 +33,25 @@ const PLACE: &str = "s3://backups/chat";
 const MESSAGES: usize = 200;
 const MESSAGE_BYTES: usize = 60_000;
 
+/// What the server does with a request.
+#[derive(Clone, Copy)]
+enum Handling {
+    Serve,
+    /// Does nothing, and answers with this status and message.
+    Answer(u16, &'static str),
+    Stall,
+}
+
+/// Decides by method, path and headers.
+type Rule = Box<dyn Fn(&str, &str, &HeaderMap) -> Handling + Send>;
+
 /// A server with one bucket, `backups`.
 struct Store {
     url: String,
     root: PathBuf,
     /// Pieces that may yet be stored. Who stores one more waits.
     pieces: Arc<Semaphore>,
+    rule: Arc<Mutex<Rule>>,
 }
 
 impl Store {
@@ -48,13 +63,26 @@ impl Store {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let pieces = Arc::new(Semaphore::new(0));
-        let taken = pieces.clone();
+        let rule: Arc<Mutex<Rule>> = Arc::new(Mutex::new(Box::new(|_, _, _| Handling::Serve)));
+        let (taken, ruled) = (pieces.clone(), rule.clone());
         tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
-                let (service, taken) = (service.clone(), taken.clone());
+                let (service, taken, rule) = (service.clone(), taken.clone(), ruled.clone());
                 let answer = service_fn(move |request: Request<Incoming>| {
                     let (service, taken) = (service.clone(), taken.clone());
+                    let handling =
+                        rule.lock().unwrap()(request.method().as_str(), request.uri().path(), request.headers());
                     async move {
+                        match handling {
+                            Handling::Serve => {}
+                            Handling::Answer(status, message) => {
+                                // An unread body could reset the connection before the answer arrives.
+                                let _ = http_body_util::BodyExt::collect(request.into_body()).await;
+                                let body = format!("<Error><Code>No</Code><Message>{message}</Message></Error>");
+                                return Ok(Response::builder().status(status).body(s3s::Body::from(body)).unwrap());
+                            }
+                            Handling::Stall => std::future::pending().await,
+                        }
                         if request.method() == "PUT" && request.uri().path().contains("/piece-") {
                             taken.acquire().await.unwrap().forget();
                         }
@@ -68,7 +96,16 @@ impl Store {
                 });
             }
         });
-        Self { url, root, pieces }
+        Self {
+            url,
+            root,
+            pieces,
+            rule,
+        }
+    }
+
+    fn handle(&self, rule: impl Fn(&str, &str, &HeaderMap) -> Handling + Send + 'static) {
+        *self.rule.lock().unwrap() = Box::new(rule);
     }
 
     /// The program, with the right to use the bucket.

@@ -6,7 +6,7 @@ use std::io::{BufWriter, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use quorate_client::wire::Message;
+use quorate_client::wire::{Message, Room};
 use quorate_client::{Client, Level, PageFrom};
 use serde::Serialize;
 
@@ -84,7 +84,8 @@ impl Export {
         show: bool,
         mut write: impl FnMut(&[u8]) -> Result<(), Failure>,
     ) -> Result<(u64, Option<u64>), Failure> {
-        let end = client.room(&self.room).await?.last_seq;
+        let room = client.room(&self.room).await?;
+        let end = room.last_seq;
         let wanted = end.saturating_sub(self.after).min(self.limit.unwrap_or(u64::MAX));
         let mut progress = show.then(|| Progress::new(&self.room, wanted, 0));
         let (mut written, mut last) = (0, None);
@@ -93,7 +94,7 @@ impl Export {
             let limit = u32::try_from(wanted - written).unwrap_or(PAGE).min(PAGE);
             let page = client.history(&self.room, &from, limit, Level::Linearizable).await?;
             let messages: Vec<&Message> = page.messages.iter().filter(|message| message.seq <= end).collect();
-            // The room was made again meanwhile, and has fewer.
+            // Retention has removed some.
             let Some(newest) = messages.last() else { break };
             write(&lines(messages.iter().copied()).1)?;
             written += messages.len() as u64;
@@ -102,7 +103,19 @@ impl Export {
                 progress.at(written);
             }
         }
+        check_same(client, &room).await?;
         Ok((written, last))
+    }
+}
+
+/// Fails if another room has taken the name: the pages may then be of both.
+pub(super) async fn check_same(client: &Client, room: &Room) -> Result<(), Failure> {
+    match client.room(&room.room).await?.id == room.id {
+        true => Ok(()),
+        false => Err(Failure::conflict(format!(
+            "{} was deleted and made again during the export",
+            room.room
+        ))),
     }
 }
 

@@ -97,7 +97,8 @@ impl Recover {
         };
         if let Some(into) = &self.into {
             if !self.accept_data_loss {
-                output.value(&report, || text(&report))?;
+                // The refusal matters more than a report that could not be printed.
+                let _ = output.value(&report, || text(&report));
                 return Err(Failure::Usage(
                     "nothing was done. If you accept that, repeat the command with --accept-data-loss".into(),
                 ));
@@ -109,7 +110,7 @@ impl Recover {
                     best.voters.len()
                 )));
             }
-            let begins_us = begins_us(best.written_ms.unwrap_or_default())?;
+            let begins_us = begins_us(best.written_ms.unwrap_or_default(), output);
             let done = recover(best, &survivors, into, begins_us)
                 .await
                 .map_err(Failure::Local)?;
@@ -122,7 +123,18 @@ impl Recover {
                 left_out: done.left_out,
             });
         }
-        output.value(&report, || text(&report))
+        let printed = output.value(&report, || text(&report));
+        // Damage that the directory was known to have is part of the accepted loss. Any other is not.
+        match &report.recovered {
+            Some(Done {
+                into,
+                left_out: Some(why),
+                ..
+            }) if best.log_lost.as_ref() != Some(why) => {
+                Err(Failure::damaged(format!("{into} lacks a part of the log: {why}")))
+            }
+            _ => printed,
+        }
     }
 }
 

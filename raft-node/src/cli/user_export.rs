@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::exit::Failure;
-use super::export::{Target, lines};
+use super::export::{Target, check_same, lines};
 use super::lists;
 use super::output::Output;
 use super::progress::Progress;
@@ -156,6 +156,7 @@ async fn write_messages(client: &Client, room: &Room, sender: u64, dir: &Path) -
         progress.at(last);
     }
     if let Some(target) = target {
+        check_same(client, room).await?;
         target.finish()?;
     }
     Ok(written)

@@ -17,12 +17,13 @@ pub(crate) async fn run(client: Client, timeout: Option<Duration>, output: &Outp
     client.cluster().await?;
     let timeout = timeout.unwrap_or(TIMEOUT);
     let verification = client.with_times(timeout, timeout).verify().await?;
-    output.table(&verification, &["id", "state hash", ""], || {
+    let printed = output.table(&verification, &["id", "state hash", ""], || {
         verification.nodes.iter().map(row).collect()
-    })?;
+    });
     if let Some(why) = disagreement(&verification) {
         return Err(Failure::conflict(why));
     }
+    printed?;
     if output.format() == Format::Table {
         let Verification { index, revision, .. } = verification;
         output.value(&(), || {

@@ -1,37 +1,26 @@
-//! `quorate backup create`: copies what a node holds, piece by piece.
+//! `quorate backup create`: begins a backup or resumes one, finishes it, and removes old ones.
 
-use std::collections::{BTreeMap, HashSet};
-use std::io::Write;
+use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
-use futures::{StreamExt, stream};
-use jiff::{SignedDuration, Timestamp};
-use quorate_client::wire::{self, BackupPiece};
-use quorate_client::{Client, Error, Level};
+use quorate_client::{Client, Level, wire};
 use raft_node::newest_backups::{Newest, key_of};
 use serde::{Deserialize, Serialize};
 
 use super::cipher::{Cipher, Encryption, Key};
-use super::folder::{MANIFEST, UNFINISHED, all, name_of, parse_piece, piece_name, time_of};
-use super::manifest::{Manifest, sha256};
+use super::copy::{Broken, Source, Work, copy};
+use super::folder::{MANIFEST, UNFINISHED, all, name_after, piece_name};
+use super::manifest::Manifest;
 use super::place::Place;
 use super::retention::remove_old;
-use super::{Stored, parse_interval, schedule, size};
+use super::{Stored, clocks, parse_interval, schedule, size};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
-use crate::cli::progress::Progress;
 
-/// Pieces on their way at a time: each is in memory once or twice.
-const PIECES_AT_ONCE: usize = 4;
 /// A node writes what it has in memory to its disk before it holds a state.
 const BEGIN_WITHIN: Duration = Duration::from_secs(60);
-/// A node that holds a backup and is busy is asked again for so long.
-const BUSY_MAX: Duration = Duration::from_secs(60);
-/// And one that says nothing. When it is back after a restart, it does not hold the backup any more.
-const SILENT_MAX: Duration = Duration::from_secs(10);
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
 /// To tell the cluster of a backup that is whole.
-const TELL_WITHIN: Duration = Duration::from_secs(10);
+const TELL_WITHIN: Duration = Duration::from_secs(30);
 /// Nodes that restart in the middle of a backup, one after the other.
 const ATTEMPTS: usize = 5;
 
@@ -46,7 +35,8 @@ pub(crate) struct Create {
     /// alert tells if no more come. With `--every` they know it
     #[arg(long, value_name = "TIME", value_parser = parse_interval, conflicts_with = "every")]
     scheduled: Option<Duration>,
-    /// Keep the newest N whole backups of this cluster. An older one is removed after a newer one is whole
+    /// Keep the newest N whole backups of this cluster. An older one is removed after a newer one is whole. If it
+    /// cannot be removed, the command ends with 1
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
     /// Copy what one node has, also without a majority: the newest writes may be missing
@@ -57,16 +47,27 @@ pub(crate) struct Create {
 /// A backup that was made.
 #[derive(Debug, Serialize)]
 pub(super) struct Made {
-    pub(super) backup: String,
+    backup: String,
     bytes: u64,
     pieces: u64,
     elapsed_ms: u64,
+    /// What else was asked for, and has failed.
+    #[serde(skip)]
+    failures: Vec<Failure>,
 }
 
 impl Made {
-    pub(super) fn text(&self) -> String {
-        let seconds = self.elapsed_ms as f64 / 1000.0;
-        format!("{}: {} in {seconds:.1} s", self.backup, size(self.bytes))
+    /// Prints the backup. Fails unless all that was asked for is done.
+    pub(super) fn report(mut self, output: &Output) -> Result<(), Failure> {
+        let printed = output.value(&self, || {
+            let seconds = self.elapsed_ms as f64 / 1000.0;
+            format!("{}: {} in {seconds:.1} s", self.backup, size(self.bytes))
+        });
+        let last = self.failures.pop();
+        for failure in self.failures {
+            let _ = failure.report(output);
+        }
+        last.map_or(printed, Err)
     }
 }
 
@@ -76,7 +77,9 @@ impl Create {
         let schedule = self.every.or(self.scheduled);
         let maker = Maker {
             schedule: schedule.map(|every| (self.stored.place.clone(), every)),
-            client: client.with_times(BEGIN_WITHIN + client.options().deadline, BEGIN_WITHIN),
+            client: client
+                .for_slow_line()?
+                .with_times(BEGIN_WITHIN + client.options().deadline, BEGIN_WITHIN),
             place,
             key,
             level: if self.local { Level::Local } else { Level::Linearizable },
@@ -84,10 +87,7 @@ impl Create {
         };
         match self.every {
             Some(every) => schedule::run(&maker, every, output).await,
-            None => {
-                let made = maker.make(output).await?;
-                output.value(&made, || made.text())
-            }
+            None => maker.make(output).await?.report(output),
         }
     }
 }
@@ -105,30 +105,9 @@ pub(super) struct Maker {
 
 /// `unfinished.json`.
 #[derive(Debug, Serialize, Deserialize)]
-struct Unfinished {
-    held: wire::Backup,
-    encryption: Option<Encryption>,
-}
-
-struct Work {
-    name: String,
-    held: wire::Backup,
-    cipher: Option<(Cipher, Encryption)>,
-}
-
-/// Why pieces did not come.
-enum Broken {
-    /// The node does not hold the backup any more.
-    Gone,
-    /// The node does not answer. Another one may serve.
-    Unreachable(Failure),
-    Failed(Failure),
-}
-
-impl From<Failure> for Broken {
-    fn from(failure: Failure) -> Self {
-        Self::Failed(failure)
-    }
+pub(super) struct Unfinished {
+    pub(super) held: wire::Backup,
+    pub(super) encryption: Option<Encryption>,
 }
 
 impl Maker {
@@ -136,24 +115,25 @@ impl Maker {
     pub(super) async fn make(&self, output: &Output) -> Result<Made, Failure> {
         let began = Instant::now();
         // Teaches the client where each node is.
-        let cluster_id = self.client.cluster().await?.cluster_id;
+        let cluster = self.client.cluster().await?;
         let node = "each node that held the state gave it up before it was copied";
         let mut why = Failure::unavailable(format!("{node}: look at their logs"));
         for _ in 0..ATTEMPTS {
-            let work = match self.unfinished(&cluster_id, output).await? {
+            let work = match self.unfinished(&cluster.cluster_id, output).await? {
                 Some(work) => work,
-                None => self.begin().await?,
+                None => Box::pin(self.begin(&cluster, output)).await?,
             };
-            match self.copy(&work).await {
+            match Box::pin(copy(&self.client, &self.place, &work)).await {
                 Ok(pieces) => {
                     self.finish(&work, pieces).await?;
-                    self.tidy_up(&work, output).await;
-                    self.tell(&work, output).await;
+                    let told = self.tell(&work).await;
+                    let tidied = Box::pin(self.tidy_up(&work, output)).await;
                     return Ok(Made {
                         backup: work.name,
                         bytes: work.held.bytes,
                         pieces: work.held.pieces,
                         elapsed_ms: u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
+                        failures: told.err().into_iter().chain(tidied.err()).collect(),
                     });
                 }
                 Err(Broken::Gone) => self.discard(&work.name, output).await,
@@ -166,19 +146,15 @@ impl Maker {
         Err(why)
     }
 
-    async fn begin(&self) -> Result<Work, Failure> {
-        let held = self.client.begin_backup(self.level).await?;
-        // Later than all others, so that the newest one is last also if two are made within a second.
-        let mut time = Timestamp::now();
-        if let Some(newest) = all(&self.place).await?.last()
-            && name_of(time) <= *newest
-        {
-            time = time_of(newest).unwrap_or(time) + SignedDuration::from_secs(1);
-        }
+    async fn begin(&self, cluster: &wire::Cluster, output: &Output) -> Result<Work, Failure> {
+        let mut held = self.client.begin_backup(self.level).await?;
+        let time = clocks::taken_at(&self.client, cluster, &held, &self.place, output).await;
+        held.taken_at = format!("{time:.3}");
         let work = Work {
-            name: name_of(time),
+            name: name_after(all(&self.place).await?.pop().as_deref(), time),
             held,
             cipher: self.key.as_ref().map(Cipher::begin),
+            is_resumed: false,
         };
         let unfinished = Unfinished {
             held: work.held.clone(),
@@ -213,8 +189,14 @@ impl Maker {
             return Ok(None);
         };
         let cipher = cipher.zip(encryption);
-        match self.fetch(&held, 1, Duration::ZERO).await {
-            Ok(_) => Ok(Some(Work { name, held, cipher })),
+        let first = Source::new(&self.client, &held).fetch(1, Duration::ZERO).await;
+        match first {
+            Ok(_) => Ok(Some(Work {
+                name,
+                held,
+                cipher,
+                is_resumed: true,
+            })),
             Err(Broken::Gone) => {
                 self.discard(&name, output).await;
                 Ok(None)
@@ -222,8 +204,8 @@ impl Maker {
             // It stays: another `create` may reach the node.
             Err(Broken::Unreachable(_)) => {
                 let node = held.node;
-                let why = format!("quorate: node {node}, which holds the unfinished {name}, does not answer");
-                let _ = writeln!(std::io::stderr(), "{why}: a new backup begins");
+                let why = format!("node {node}, which holds the unfinished {name}, does not answer");
+                output.warn("not_resumed", &format!("{why}: a new backup begins"));
                 Ok(None)
             }
             Err(Broken::Failed(failure)) => Err(failure),
@@ -241,64 +223,6 @@ impl Maker {
         };
         if let Err(failure) = discarded.await {
             let _ = failure.midway(format!("{name} stays unfinished")).report(output);
-        }
-    }
-
-    /// Copies what is missing. Returns the digests of all pieces, in their order.
-    async fn copy(&self, work: &Work) -> Result<Vec<String>, Broken> {
-        let files = self.place.files(&work.name).await?;
-        let mut pieces: BTreeMap<u64, String> = files.iter().filter_map(|name| parse_piece(name)).collect();
-        pieces.retain(|piece, _| (1..=work.held.pieces).contains(piece));
-        let missing: Vec<u64> = (1..=work.held.pieces)
-            .filter(|piece| !pieces.contains_key(piece))
-            .collect();
-        let mib = |pieces: usize| (pieces as u64).saturating_mul(work.held.piece_bytes) >> 20;
-        let mut progress = Progress::counting("MiB", &work.name, work.held.bytes >> 20, mib(pieces.len()));
-        let copied = missing.into_iter().map(|piece| self.copy_piece(work, piece));
-        let mut copied = stream::iter(copied).buffer_unordered(PIECES_AT_ONCE);
-        while let Some(done) = copied.next().await {
-            let (piece, digest) = done?;
-            pieces.insert(piece, digest);
-            progress.at(mib(pieces.len()).min(work.held.bytes >> 20));
-        }
-        Ok(pieces.into_values().collect())
-    }
-
-    async fn copy_piece(&self, work: &Work, piece: u64) -> Result<(u64, String), Broken> {
-        let BackupPiece {
-            bytes,
-            sha256: expected,
-        } = self.fetch(&work.held, piece, SILENT_MAX).await?;
-        if sha256(&bytes) != expected {
-            return Err(Failure::damaged(format!("piece {piece} was damaged on its way")).into());
-        }
-        let (stored, digest) = match &work.cipher {
-            Some((cipher, _)) => {
-                let sealed = cipher.seal(piece, piece == work.held.pieces, &bytes);
-                let digest = sha256(&sealed);
-                (sealed.into(), digest)
-            }
-            None => (bytes, expected),
-        };
-        let path = format!("{}/{}", work.name, piece_name(piece, &digest));
-        self.place.put(&path, stored).await?;
-        Ok((piece, digest))
-    }
-
-    /// A node that is busy is asked again, and one that says nothing for as long as `silent_max`.
-    async fn fetch(&self, held: &wire::Backup, piece: u64, silent_max: Duration) -> Result<BackupPiece, Broken> {
-        let began = Instant::now();
-        let patience = |is_busy| if is_busy { BUSY_MAX } else { silent_max };
-        loop {
-            match self.client.backup_piece(held.node, &held.backup, piece).await {
-                Ok(piece) => return Ok(piece),
-                Err(error) if error.code() == Some("not_found") => return Err(Broken::Gone),
-                Err(Error::Unavailable { problem, .. }) if began.elapsed() < patience(problem.is_some()) => {
-                    tokio::time::sleep(ASK_AGAIN_AFTER).await;
-                }
-                Err(error @ Error::Refused(_)) => return Err(Broken::Failed(error.into())),
-                Err(error) => return Err(Broken::Unreachable(error.into())),
-            }
         }
     }
 
@@ -322,30 +246,29 @@ impl Maker {
     }
 
     /// The backup is whole whatever comes of this.
-    async fn tidy_up(&self, work: &Work, output: &Output) {
-        // Beside a manifest it means nothing. Who may only add files here need not hear of it each time.
+    async fn tidy_up(&self, work: &Work, output: &Output) -> Result<(), Failure> {
+        // Beside a manifest it means nothing, and a locked bucket may refuse to remove it.
         let _ = self.place.remove(&format!("{}/{UNFINISHED}", work.name)).await;
-        let Some(keep) = self.keep else { return };
-        if let Err(failure) = remove_old(&self.place, &work.held.cluster_id, keep).await {
-            let whole = format!("{} is whole all the same", work.name);
-            let _ = failure.midway(whole).report(output);
-        }
+        let Some(keep) = self.keep else { return Ok(()) };
+        let removed = remove_old(&self.place, &work.name, &work.held, keep, output).await;
+        removed.map_err(|failure| failure.midway(format!("{} is whole all the same", work.name)))
     }
 
     /// Lets the nodes show that there is a new backup, if others are to follow.
-    async fn tell(&self, work: &Work, output: &Output) {
-        let Some((place, every)) = &self.schedule else { return };
+    async fn tell(&self, work: &Work) -> Result<(), Failure> {
+        let Some((place, every)) = &self.schedule else {
+            return Ok(());
+        };
         let newest = Newest {
             place: place.clone(),
             taken_at: work.held.taken_at.clone(),
             every_s: every.as_secs(),
         };
-        let client = self.client.with_times(TELL_WITHIN, TELL_WITHIN / 2);
+        let client = self.client.with_times(TELL_WITHIN, TELL_WITHIN / 4);
         let value = serde_json::to_value(&newest).expect("it is plain JSON");
-        if let Err(error) = client.put_data(&key_of(place), value).await {
-            let whole = format!("{} is whole, but the nodes do not show it", work.name);
-            let _ = Failure::from(error).midway(whole).report(output);
-        }
+        let told = client.put_data(&key_of(place), value).await;
+        let whole = format!("{} is whole, but the nodes do not show it", work.name);
+        told.map(drop).map_err(|error| Failure::from(error).midway(whole))
     }
 }
 
@@ -363,8 +286,10 @@ mod tests {
     use std::path::Path;
     use std::sync::{Arc, OnceLock};
 
+    use quorate_client::Error;
     use serde_json::json;
 
+    use super::super::copy::SILENT_MAX;
     use super::super::held;
     use super::*;
     use crate::cli::output::Format;

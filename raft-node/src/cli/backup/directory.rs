@@ -13,7 +13,7 @@ use crate::cli::exit::Failure;
 /// Of files that are being written.
 const PART: &str = ".part";
 
-#[derive(Debug)]
+#[derive(Clone)]
 pub(super) struct Directory {
     root: PathBuf,
 }
@@ -34,7 +34,9 @@ impl Directory {
             part.write_all(bytes)?;
             part.as_file().sync_all()?;
             part.persist(&path).map_err(|error| error.error)?;
-            File::open(folder)?.sync_all()
+            File::open(folder)?.sync_all()?;
+            // The folder itself may be new.
+            File::open(&self.root)?.sync_all()
         };
         write()
             .with_context(|| format!("failed to write {}", path.display()))
@@ -50,8 +52,9 @@ impl Directory {
         }
     }
 
-    pub(super) fn has(&self, path: &str) -> bool {
-        self.root.join(path).exists()
+    pub(super) fn has(&self, path: &str) -> Result<bool, Failure> {
+        let path = self.root.join(path);
+        path.try_exists().map_err(|error| failed("look for", &path, error))
     }
 
     pub(super) fn folders(&self) -> Result<Vec<String>, Failure> {

@@ -1,8 +1,10 @@
 //! One backup in its place: a folder named after the time, in which `manifest.json` comes last.
 
-use jiff::Timestamp;
+use std::collections::BTreeMap;
+
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp};
 
 use super::cipher::{Cipher, Key};
 use super::manifest::{Manifest, sha256, unhex};
@@ -13,11 +15,13 @@ pub(super) const MANIFEST: &str = "manifest.json";
 /// There while the backup is being made: what it takes to go on with it.
 pub(super) const UNFINISHED: &str = "unfinished.json";
 const SHA256_BYTES: usize = 32;
-/// Names of folders sort by time.
 const NAME: &str = "quorate-%Y%m%dT%H%M%SZ";
 
-pub(super) fn name_of(time: Timestamp) -> String {
-    time.strftime(NAME).to_string()
+/// The name of a new backup of this time. It sorts after `last`, also if a clock was or is wrong: the names keep the
+/// order in which the backups were begun.
+pub(super) fn name_after(last: Option<&str>, time: Timestamp) -> String {
+    let next = last.and_then(|last| time_of(last)?.checked_add(SignedDuration::from_secs(1)).ok());
+    next.map_or(time, |next| next.max(time)).strftime(NAME).to_string()
 }
 
 /// None: it is no backup's name.
@@ -38,11 +42,50 @@ pub(super) fn parse_piece(name: &str) -> Option<(u64, String)> {
     Some((piece.parse().ok()?, sha256.to_owned()))
 }
 
-/// The names of all backups, the newest last, whole or not.
+/// The names of all backups, sorted, whole or not.
 pub(super) async fn all(place: &Place) -> Result<Vec<String>, Failure> {
     let mut names = place.folders().await?;
     names.retain(|name| time_of(name).is_some());
     Ok(names)
+}
+
+/// The names of all backups, the newest last, whole or not.
+///
+/// Under an escaped prefix, release c424683 did not see the earlier names. A wrong clock may have left those out of
+/// order, so there the positions order the backups of each cluster.
+pub(super) async fn in_order(place: &Place) -> Result<Vec<String>, Failure> {
+    let mut names = all(place).await?;
+    let mut clusters = BTreeMap::<String, Vec<_>>::new();
+    for (at, name) in names.iter().enumerate().filter(|(_, name)| place.is_escaped(name)) {
+        if let Some(manifest) = manifest_of(place, name).await? {
+            let backup = (manifest.reach(), name.clone(), at);
+            clusters.entry(manifest.cluster_id).or_default().push(backup);
+        }
+    }
+    for mut backups in clusters.into_values() {
+        let slots: Vec<usize> = backups.iter().map(|(.., at)| *at).collect();
+        backups.sort();
+        for (at, (_, name, _)) in slots.into_iter().zip(backups) {
+            names[at] = name;
+        }
+    }
+    Ok(names)
+}
+
+/// When the newest whole backup was taken.
+pub(super) async fn newest_taken_at(place: &Place) -> Result<Option<Timestamp>, Failure> {
+    for name in in_order(place).await?.into_iter().rev() {
+        if let Some(manifest) = manifest_of(place, &name).await? {
+            return Ok(manifest.taken_at.parse().ok());
+        }
+    }
+    Ok(None)
+}
+
+/// None: it is missing, or cannot be parsed.
+async fn manifest_of(place: &Place, name: &str) -> Result<Option<Manifest>, Failure> {
+    let text = place.get(&format!("{name}/{MANIFEST}")).await?;
+    Ok(text.and_then(|text| Manifest::parse(name, &text).ok()))
 }
 
 /// A whole backup that is open for reading.
@@ -58,7 +101,7 @@ impl<'a> Folder<'a> {
     pub(super) async fn open(place: &'a Place, key: Option<&Key>, name: Option<&str>) -> Result<Self, Failure> {
         let names = match name {
             Some(name) => vec![name.trim_end_matches('/').to_owned()],
-            None => all(place).await?,
+            None => in_order(place).await?,
         };
         for name in names.into_iter().rev() {
             let Some(text) = place.get(&format!("{name}/{MANIFEST}")).await? else {
@@ -139,7 +182,14 @@ mod tests {
     #[test]
     fn names_sort_by_time_and_say_it() {
         let time: Timestamp = "2026-12-23T04:53:20Z".parse().expect("a time");
-        assert_eq!(name_of(time), "quorate-20261223T045320Z");
+        for (last, name) in [
+            (None, "quorate-20261223T045320Z"),
+            (Some("quorate-19700101T000000Z"), "quorate-20261223T045320Z"),
+            (Some("quorate-20261223T045320Z"), "quorate-20261223T045321Z"),
+            (Some("quorate-20991231T235959Z"), "quorate-21000101T000000Z"),
+        ] {
+            assert_eq!(name_after(last, time), name);
+        }
         assert_eq!(time_of("quorate-20261223T045320Z"), Some(time));
         for name in ["lost+found", "quorate-2026", "quorate-20261323T045320Z", ""] {
             assert_eq!(time_of(name), None, "{name}");

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::folder::{MANIFEST, all};
+use super::folder::{MANIFEST, in_order};
 use super::manifest::Manifest;
 use super::place::Place;
 use super::size;
@@ -38,7 +38,7 @@ impl List {
     pub(crate) async fn run(self, output: &Output) -> Result<(), Failure> {
         let place = Place::parse(&self.place)?;
         let mut backups = Vec::new();
-        for name in all(&place).await? {
+        for name in in_order(&place).await? {
             let text = place.get(&format!("{name}/{MANIFEST}")).await?;
             // Some stores go on naming a folder from which everything was removed.
             if text.is_none() && place.files(&name).await?.is_empty() {

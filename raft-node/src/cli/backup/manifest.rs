@@ -2,6 +2,7 @@
 //! is the SHA-256 of the text before it, and with a key the line before that is a mark that only the key can make.
 
 use quorate_client::wire::{self, BackupFile};
+use quorate_state_machine::Position;
 use raft_node::files::archive;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -45,6 +46,12 @@ impl Manifest {
             encryption,
             pieces,
         }
+    }
+
+    /// How far the backup reaches into its cluster's history: the epoch and the revision.
+    pub(super) fn reach(&self) -> Option<(u32, u64)> {
+        let position: Position = self.position.parse().ok()?;
+        Some((position.epoch.0, position.revision.0))
     }
 
     /// The files of the state. They come before the contents of users' files.

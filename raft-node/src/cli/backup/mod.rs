@@ -8,7 +8,9 @@ mod authors;
 mod bucket;
 mod check;
 mod cipher;
+mod clocks;
 mod contents;
+mod copy;
 mod create;
 mod directory;
 mod folder;
@@ -21,6 +23,7 @@ mod restore;
 mod retention;
 mod room;
 mod schedule;
+mod transport;
 mod unschedule;
 
 use std::path::PathBuf;
@@ -108,22 +111,24 @@ impl Backup {
     }
 }
 
-pub(super) fn now_us() -> u64 {
+fn now_us() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// When a new life begins, of a state that was last written then: now. What is new gets its ids from this time on, so a
-/// clock that is behind would give some of them a second time.
-pub(super) fn begins_us(written_ms: u64) -> Result<u64, Failure> {
+/// The time at which a new cluster begins with data that was last written at `written_ms`: now. A wrong clock does not
+/// stop that, because the new cluster's ids are larger than all in the data whatever this time is.
+pub(super) fn begins_us(written_ms: u64, output: &Output) -> u64 {
     let now_us = now_us();
-    match written_ms.saturating_sub(now_us / 1000).div_ceil(1000) {
-        0 => Ok(now_us),
-        behind => Err(Failure::conflict(format!(
-            "the clock of this machine is {behind} s behind the newest data. Set it, and repeat the command: else ids \
-             would be given twice"
-        ))),
+    let ahead_s = written_ms.saturating_sub(now_us / 1000) / 1000;
+    if ahead_s > 0 {
+        let why = format!(
+            "the data is dated {ahead_s} s in the future: a clock was wrong when it was written, or this machine's is \
+             wrong now"
+        );
+        output.warn("clocks_differ", &why);
     }
+    now_us
 }
 
 /// `90s`, `15m`, `1h`, `7d`.
@@ -180,14 +185,6 @@ fn held(cluster_id: &str) -> quorate_client::wire::Backup {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_clock_that_is_behind_the_data_is_refused() {
-        let now_ms = begins_us(0).expect("a clock") / 1000;
-        assert!(begins_us(now_ms).expect("a clock") / 1000 >= now_ms);
-        let refused = begins_us(now_ms + 3_600_000);
-        assert!(matches!(refused, Err(Failure::No(409, _, why)) if why.contains("behind")));
-    }
 
     #[test]
     fn intervals_have_a_unit() {

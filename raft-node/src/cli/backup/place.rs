@@ -6,24 +6,25 @@ use super::bucket::Bucket;
 use super::directory::Directory;
 use crate::cli::exit::Failure;
 
-#[derive(Debug)]
 pub(super) enum Place {
     Directory(Directory),
-    Bucket(Bucket),
+    Bucket(Box<Bucket>),
 }
 
 impl Place {
     /// A path, `file://PATH` or `s3://BUCKET/PREFIX`. Looks at nothing yet.
     pub(super) fn parse(text: &str) -> Result<Self, Failure> {
-        if text.trim().is_empty() {
+        if text.trim().is_empty() || text == "file://" {
             return Err(Failure::Usage("the place for backups is empty".into()));
         }
         match text.split_once("://") {
-            Some(("s3", rest)) => Ok(Self::Bucket(Bucket::parse(rest)?)),
+            Some(("s3", rest)) => Ok(Self::Bucket(Box::new(Bucket::parse(rest)?))),
             Some(("file", path)) => Ok(Self::Directory(Directory::new(path))),
             Some((scheme, _)) => Err(Failure::Usage(format!(
                 "{scheme}:// is no place for backups: name a directory, or s3://BUCKET/PREFIX"
             ))),
+            // A backup that was meant for a bucket must not end up in a directory called `s3:`.
+            None if text.starts_with("s3:") => Err(Failure::Usage("expected s3://BUCKET/PREFIX".into())),
             None => Ok(Self::Directory(Directory::new(text))),
         }
     }
@@ -31,7 +32,12 @@ impl Place {
     /// Stores a whole file or nothing.
     pub(super) async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
         match self {
-            Place::Directory(directory) => directory.put(path, &bytes),
+            Place::Directory(directory) => {
+                // A slow mount must not stop the downloads from the node.
+                let (directory, path) = (directory.clone(), path.to_owned());
+                let put = tokio::task::spawn_blocking(move || directory.put(&path, &bytes));
+                put.await.map_err(Failure::local)?
+            }
             Place::Bucket(bucket) => bucket.put(path, bytes).await,
         }
     }
@@ -46,7 +52,7 @@ impl Place {
 
     pub(super) async fn has(&self, path: &str) -> Result<bool, Failure> {
         match self {
-            Place::Directory(directory) => Ok(directory.has(path)),
+            Place::Directory(directory) => directory.has(path),
             Place::Bucket(bucket) => bucket.has(path).await,
         }
     }
@@ -59,6 +65,11 @@ impl Place {
         };
         folders.sort();
         Ok(folders)
+    }
+
+    /// Whether [`Place::folders`] found this one under the escaped prefix of a bucket.
+    pub(super) fn is_escaped(&self, folder: &str) -> bool {
+        matches!(self, Place::Bucket(bucket) if bucket.is_escaped(folder))
     }
 
     /// The names of the files in a folder.
@@ -79,7 +90,14 @@ impl Place {
 
     /// Removes a folder: `first` before all else, so that what is left of it does not look whole.
     pub(super) async fn remove_folder(&self, folder: &str, first: &str) -> Result<(), Failure> {
-        self.remove(&format!("{folder}/{first}")).await?;
+        let first = format!("{folder}/{first}");
+        self.remove(&first).await?;
+        // Without its other files, a backup that keeps this one would be damaged.
+        if self.has(&first).await? {
+            return Err(Failure::conflict(format!(
+                "{first} is still there after it was removed"
+            )));
+        }
         for file in self.files(folder).await? {
             self.remove(&format!("{folder}/{file}")).await?;
         }

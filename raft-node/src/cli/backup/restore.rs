@@ -65,7 +65,7 @@ impl Restore {
             return room::restore(&client, &folder, &work_dir, room, self.to.as_deref(), output).await;
         }
         let dir = self.data_dir.expect("clap asks for it");
-        let contents = fill(&folder, &dir).await?;
+        let contents = fill(&folder, &dir, output).await?;
         let restored = Restored {
             backup: folder.name.clone(),
             taken_at: folder.manifest.taken_at.clone(),
@@ -95,10 +95,9 @@ pub(in crate::cli) fn next_steps(dir: &str) -> String {
     )
 }
 
-async fn fill(folder: &Folder<'_>, dir: &Path) -> Result<Counted, Failure> {
-    let taken_at = folder.manifest.taken_at.parse::<Timestamp>();
-    let taken_at = taken_at.map_err(|_| Failure::damaged(format!("the manifest of {} has no time", folder.name)))?;
-    let begins_us = begins_us(u64::try_from(taken_at.as_millisecond()).unwrap_or_default())?;
+async fn fill(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<Counted, Failure> {
+    let taken_at = folder.manifest.taken_at.parse::<Timestamp>().unwrap_or_default();
+    let begins_us = begins_us(u64::try_from(taken_at.as_millisecond()).unwrap_or_default(), output);
     let seed = SeedDir::begin(dir, &format!("the backup {}", folder.name)).map_err(|error| match error {
         error @ quorate_storage::OpenError::Occupied { .. } => Failure::Usage(error.to_string()),
         error => Failure::local(error),

@@ -1,62 +1,163 @@
-//! Which backups go when a newer one is whole.
+//! Which backups go when a newer one is whole. The order of backups decides that, and no clock does.
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
+use quorate_client::wire;
 
-use super::folder::{MANIFEST, all, time_of};
+use super::create::Unfinished;
+use super::folder::{MANIFEST, UNFINISHED, in_order, time_of};
 use super::manifest::Manifest;
 use super::place::Place;
 use crate::cli::exit::Failure;
+use crate::cli::output::Output;
 
-/// An unfinished backup that is older is of nobody any more.
-const UNFINISHED_S_MAX: i64 = 24 * 3600;
+/// No node holds a backup for longer, so nobody can finish it after that.
+const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);
 
-/// Removes whole backups of this cluster that are too many, the oldest first, and what anybody has left unfinished for
-/// long. Those of other clusters stay: one that was begun by mistake would else push out all that is worth keeping.
-pub(super) async fn remove_old(place: &Place, cluster_id: &str, keep: u32) -> Result<(), Failure> {
-    let now = Timestamp::now().as_second();
-    let (mut kept, mut gone) = (0, Vec::new());
-    for name in all(place).await?.into_iter().rev() {
-        let is_too_much = match place.get(&format!("{name}/{MANIFEST}")).await? {
-            Some(text) => {
-                let is_ours = Manifest::parse(&name, &text).is_ok_and(|manifest| manifest.cluster_id == cluster_id);
-                kept += u32::from(is_ours);
-                is_ours && kept > keep
-            }
-            None => time_of(&name).is_some_and(|time| time.as_second() + UNFINISHED_S_MAX < now),
-        };
-        if is_too_much {
-            gone.push(name);
+/// Removes whole backups of this cluster that are too many, and abandoned unfinished ones. `made` is the name of the
+/// backup of `held`, which always stays. Backups of other clusters stay too: a cluster that was started by mistake
+/// would else replace all that is worth keeping.
+pub(super) async fn remove_old(
+    place: &Place,
+    made: &str,
+    held: &wire::Backup,
+    keep: u32,
+    output: &Output,
+) -> Result<(), Failure> {
+    let (mut ours, mut gone) = (Vec::new(), Vec::new());
+    for name in in_order(place).await? {
+        match place.get(&format!("{name}/{MANIFEST}")).await? {
+            Some(text) => match Manifest::parse(&name, &text) {
+                Ok(manifest) if manifest.cluster_id == held.cluster_id => ours.push((name, manifest.reach())),
+                Ok(_) => {}
+                Err(_) => output.warn(
+                    "unreadable",
+                    &format!("{name} stays, because its manifest cannot be read"),
+                ),
+            },
+            None if name.as_str() < made && is_abandoned(place, &name, held).await? => gone.push(name),
+            None => {}
         }
     }
-    for name in gone.into_iter().rev() {
-        place.remove_folder(&name, MANIFEST).await?;
+    // A later backup has less if `--local` took it from a node that was behind, or if the cluster lost data.
+    let furthest = ours.iter().max_by_key(|(_, reach)| reach).map(|(name, _)| name);
+    for (name, _) in &ours[..ours.len().saturating_sub(keep as usize)] {
+        if Some(name) == furthest {
+            let why = format!("{name} stays, because it has more writes than all later backups");
+            output.warn("kept", &why);
+        } else if name != made {
+            gone.push(name.clone());
+        }
     }
-    Ok(())
+    // One backup that is locked must not protect all later ones.
+    let mut failures = Vec::new();
+    for name in &gone {
+        failures.extend(place.remove_folder(name, MANIFEST).await.err());
+    }
+    let hint = format!("{} of {} old backups were not removed", failures.len(), gone.len());
+    failures
+        .into_iter()
+        .next()
+        .map_or(Ok(()), |first| Err(first.midway(hint)))
+}
+
+/// Whether an unfinished backup, which began before `newer`, began much earlier. A much later time is of a wrong clock.
+async fn is_abandoned(place: &Place, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
+    let text = place.get(&format!("{name}/{UNFINISHED}")).await?;
+    let unfinished = text.and_then(|text| serde_json::from_slice::<Unfinished>(&text).ok());
+    let began = unfinished.and_then(|unfinished| unfinished.held.taken_at.parse().ok());
+    let times = began.or(time_of(name)).zip(newer.taken_at.parse::<Timestamp>().ok());
+    let is_old = times.is_some_and(|(began, now)| now.duration_since(began).abs() > UNFINISHED_MAX);
+    // Another command may have finished it just now.
+    Ok(is_old && !place.has(&format!("{name}/{MANIFEST}")).await?)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::folder::UNFINISHED;
+    use tempfile::TempDir;
+
+    use super::super::folder::all;
     use super::super::held;
     use super::*;
+    use crate::cli::output::Format;
+
+    struct Backups {
+        tmp: TempDir,
+        place: Place,
+    }
+
+    /// Named by a clock that is far ahead.
+    fn name(day: u32) -> String {
+        format!("quorate-209901{day:02}T000000Z")
+    }
+
+    impl Backups {
+        /// Whole ones: the day in the name, the cluster, and the revision.
+        async fn of(backups: &[(u32, &str, u64)]) -> Self {
+            let tmp = tempfile::tempdir().expect("a directory");
+            let place = Place::parse(tmp.path().to_str().expect("UTF-8")).expect("a place");
+            let all = Self { tmp, place };
+            for (day, cluster_id, revision) in backups {
+                let mut held = held(cluster_id);
+                held.position = format!("1.1.{revision}");
+                let manifest = Manifest::of(&held, None, Vec::new()).to_text(None);
+                all.put(*day, MANIFEST, manifest).await;
+            }
+            all
+        }
+
+        async fn put(&self, day: u32, file: &str, text: String) {
+            let path = format!("{}/{file}", name(day));
+            self.place.put(&path, text.into()).await.expect("it is written");
+        }
+
+        /// Whether it succeeds, and what is left.
+        async fn keep(&self, made: u32, cluster_id: &str, keep: u32) -> (bool, Vec<String>) {
+            let output = Output::new(Format::Json);
+            let removed = remove_old(&self.place, &name(made), &held(cluster_id), keep, &output).await;
+            (removed.is_ok(), all(&self.place).await.expect("names"))
+        }
+    }
+
+    fn left(is_ok: bool, days: &[u32]) -> (bool, Vec<String>) {
+        (is_ok, days.iter().copied().map(name).collect())
+    }
 
     #[tokio::test]
     async fn a_cluster_removes_only_its_own_backups() {
-        let tmp = tempfile::tempdir().expect("a directory");
-        let place = Place::parse(tmp.path().to_str().expect("UTF-8")).expect("a place");
-        let name = |day: u32| format!("quorate-202001{day:02}T000000Z");
-        for (day, cluster_id) in [(1, "a"), (2, "a"), (3, "b"), (4, "a"), (5, "b")] {
-            let manifest = Manifest::of(&held(cluster_id), None, Vec::new()).to_text(None);
-            let path = format!("{}/{MANIFEST}", name(day));
-            place.put(&path, manifest.into()).await.expect("it is written");
+        let backups = Backups::of(&[(1, "a", 7), (2, "a", 7), (3, "b", 7), (4, "a", 7), (5, "b", 7)]).await;
+        backups.put(6, MANIFEST, "damaged".to_owned()).await;
+        assert_eq!(backups.keep(5, "b", 1).await, left(true, &[1, 2, 4, 5, 6]));
+        assert_eq!(backups.keep(4, "a", 2).await, left(true, &[2, 4, 5, 6]));
+    }
+
+    #[tokio::test]
+    async fn the_backup_with_the_most_writes_stays() {
+        let backups = Backups::of(&[(1, "a", 9), (2, "a", 10), (3, "a", 8), (4, "a", 9)]).await;
+        assert_eq!(backups.keep(4, "a", 1).await, left(true, &[2, 4]));
+    }
+
+    #[tokio::test]
+    async fn unfinished_backups_go_by_their_time_and_not_by_their_names() {
+        let backups = Backups::of(&[(5, "a", 7)]).await;
+        for (day, taken_at) in [
+            (1, "2019-12-30"),
+            (2, "2020-01-01"),
+            (3, "2021-01-01"),
+            (6, "2021-01-01"),
+        ] {
+            let mut held = held("a");
+            held.taken_at = format!("{taken_at}T00:00:00.000Z");
+            let text = serde_json::to_string(&Unfinished { held, encryption: None });
+            backups.put(day, UNFINISHED, text.expect("JSON")).await;
         }
-        for (day, file) in [(6, MANIFEST), (7, UNFINISHED)] {
-            let path = format!("{}/{file}", name(day));
-            place.put(&path, "damaged".into()).await.expect("it is written");
-        }
-        remove_old(&place, "b", 1).await.expect("they are removed");
-        assert_eq!(all(&place).await.expect("names"), [1, 2, 4, 5, 6].map(name));
-        remove_old(&place, "a", 2).await.expect("they are removed");
-        assert_eq!(all(&place).await.expect("names"), [2, 4, 5, 6].map(name));
+        backups.put(4, "half-removed", String::new()).await;
+        assert_eq!(backups.keep(5, "a", 1).await, left(true, &[2, 5, 6]));
+    }
+
+    #[tokio::test]
+    async fn a_backup_that_cannot_be_removed_is_a_failure_and_stops_no_other() {
+        let backups = Backups::of(&[(1, "a", 1), (2, "a", 2), (3, "a", 3)]).await;
+        std::fs::create_dir(backups.tmp.path().join(name(1)).join("in the way")).expect("a directory");
+        assert_eq!(backups.keep(3, "a", 1).await, left(false, &[1, 3]));
     }
 }

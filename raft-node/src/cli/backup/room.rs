@@ -66,12 +66,16 @@ pub(super) async fn restore(
         }
         target.make(&old.room).await?;
         let left_out = target.add(&old.members).await?;
-        import::jsonl(client, &lines, target.name, output).await?;
+        // The import prints its summary last. The room is finished even if nobody reads that.
+        let printed = match import::jsonl(client, &lines, target.name, output).await {
+            printed @ (Ok(()) | Err(Failure::Closed | Failure::Unprinted(_))) => printed,
+            Err(failure) => return Err(failure),
+        };
         target.finish(&old.room).await?;
         let renamed = authors.renamed().map(|(old, new)| format!("{old} ({new})"));
-        Ok::<_, Failure>((left_out, renamed.collect::<Vec<_>>(), lost))
+        Ok::<_, Failure>((left_out, renamed.collect::<Vec<_>>(), lost, printed))
     }));
-    let (left_out, renamed, lost) = restored.await?;
+    let (left_out, renamed, lost, printed) = restored.await?;
     let room = target.name;
     for (what, names) in [
         (
@@ -88,7 +92,7 @@ pub(super) async fn restore(
             let _ = writeln!(std::io::stderr(), "quorate: {what}: {}", visible(&some_of(&names)));
         }
     }
-    Ok(())
+    printed
 }
 
 fn some_of(names: &[String]) -> String {

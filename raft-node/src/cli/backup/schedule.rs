@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use tokio::time::Instant;
 
 use super::create::Maker;
-use super::folder::{MANIFEST, all, time_of};
+use super::folder::newest_taken_at;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
@@ -16,13 +16,19 @@ const AGAIN_MAX: Duration = Duration::from_secs(300);
 
 /// Says each backup on standard output, and each failure on standard error. Ends only if no attempt could succeed.
 pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Result<(), Failure> {
-    let newest = newest(maker).await?;
+    // A service that restarts does not make one more.
+    let newest = newest_taken_at(&maker.place).await?;
     let mut due = Instant::now() + until_due(newest, Timestamp::now(), every);
     loop {
         tokio::time::sleep_until(due).await;
         due = Instant::now() + every;
         match maker.make(output).await {
-            Ok(made) => output.value(&made, || made.text())?,
+            // Backups go on, also when nobody reads the output any more.
+            Ok(made) => {
+                if let Err(failure) = made.report(output) {
+                    let _ = failure.report(output);
+                }
+            }
             Err(failure @ Failure::Usage(_)) => return Err(failure),
             Err(failure) => {
                 let _ = failure.report(output);
@@ -34,16 +40,6 @@ pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Resu
 
 fn again_after(every: Duration) -> Duration {
     (every / 10).clamp(AGAIN_MIN, AGAIN_MAX).min(every)
-}
-
-/// When the newest whole backup was made: a service that restarts does not make one more.
-async fn newest(maker: &Maker) -> Result<Option<Timestamp>, Failure> {
-    for name in all(&maker.place).await?.into_iter().rev() {
-        if maker.place.has(&format!("{name}/{MANIFEST}")).await? {
-            return Ok(time_of(&name));
-        }
-    }
-    Ok(None)
 }
 
 fn until_due(newest: Option<Timestamp>, now: Timestamp, every: Duration) -> Duration {

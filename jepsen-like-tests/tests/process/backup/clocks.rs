@@ -1,0 +1,65 @@
+//! One wrong clock neither misdates a backup nor keeps it from being restored.
+
+use jiff::Timestamp;
+use quorate_torture::cli;
+use quorate_torture::cluster::{Cluster, WrongClock};
+use quorate_torture::http::Call;
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+
+use super::{RUN_TIMEOUT, lock_token, quorate, text};
+use crate::CLUSTER_VERSION;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_other_clocks_date_the_backup_of_a_node_with_a_wrong_one() {
+    let Some(clock) = WrongClock::off_by("+40d") else {
+        return println!("SKIPPED backup::clocks: libfaketime is not installed (Debian: faketime)");
+    };
+    let cluster = Cluster::options().tls(false).wrong_clock(3, clock);
+    let cluster = cluster.start().await.unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    let place = cluster.folder().join("backups");
+    let create = ["backup", "create", text(&place), "--endpoints", &cluster.node(3).url()];
+    let made = cli::run(cluster.bare_cli(&create), RUN_TIMEOUT).await.unwrap();
+    assert_eq!(made.code, Some(0), "{made:?}");
+    let verified = quorate(&cluster, &["backup", "verify", text(&place), "--output", "json"], 0).await;
+    let verified: Value = serde_json::from_str(&verified.stdout).unwrap();
+    let taken_at: Timestamp = verified["taken_at"].as_str().unwrap().parse().unwrap();
+    assert_eq!(Timestamp::now().duration_since(taken_at).as_hours(), 0, "{verified}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
+    let old = Cluster::options().nodes(1).start().await.unwrap();
+    old.wait_version(CLUSTER_VERSION).await.unwrap();
+    old.create_room(1, "early").await.unwrap();
+    let place = old.folder().join("backups");
+    let create = ["backup", "create", text(&place), "--keep", "1"];
+    quorate(&old, &create, 0).await;
+
+    // As release c424683 left it when the clock of its machine was far ahead.
+    let future = place.join("quorate-20770707T070707Z");
+    let made = std::fs::read_dir(&place).unwrap().next().unwrap().unwrap();
+    std::fs::rename(made.path(), &future).unwrap();
+    let manifest = std::fs::read_to_string(future.join("manifest.json")).unwrap();
+    let taken_at = serde_json::from_str::<Value>(&manifest).unwrap()["taken_at"].to_string();
+    let before_checksum = ",\n  \"checksum\": \"";
+    let (body, _) = manifest.rsplit_once(before_checksum).unwrap();
+    let body = body.replace(&taken_at, "\"2077-07-07T07:07:07.000Z\"");
+    let checksum: String = Sha256::digest(&body).iter().map(|byte| format!("{byte:02x}")).collect();
+    let manifest = format!("{body}{before_checksum}{checksum}\"\n}}\n");
+    std::fs::write(future.join("manifest.json"), manifest).unwrap();
+
+    let token = lock_token(&old, 1, "after").await;
+    let data = old.folder().join("new/node-1");
+    let restored = quorate(&old, &["backup", "restore", text(&place), "--data-dir", text(&data)], 0).await;
+    assert!(restored.stderr.contains("in the future"), "{restored:?}");
+    let new = Cluster::options().nodes(1).data(data.parent().unwrap());
+    let new = new.start().await.unwrap();
+    new.expect(1, Call::get("/v1/rooms/early"), 200).await.unwrap();
+    assert!(lock_token(&new, 1, "after").await > token);
+
+    quorate(&old, &create, 0).await;
+    assert!(!future.exists());
+    quorate(&old, &["backup", "verify", text(&place)], 0).await;
+}

@@ -1,0 +1,160 @@
+//! Copies the pieces of a backup from the node that holds it to its place.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::time::{Duration, Instant};
+
+use futures::{StreamExt, stream};
+use quorate_client::wire::{self, BackupPiece};
+use quorate_client::{Client, Error};
+use tokio::sync::RwLock;
+
+use super::cipher::{Cipher, Encryption};
+use super::folder::{parse_piece, piece_name};
+use super::manifest::sha256;
+use super::place::Place;
+use crate::cli::exit::Failure;
+use crate::cli::progress::Progress;
+
+/// Pieces on their way at a time: each is in memory once or twice.
+const PIECES_AT_ONCE: usize = 4;
+/// After a first failure, a busy node is asked again for so long.
+const BUSY_MAX: Duration = Duration::from_secs(60);
+/// The same for a node that does not answer. After a restart it does not hold the backup any more.
+pub(super) const SILENT_MAX: Duration = Duration::from_secs(10);
+const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// A node may give a backup up after a minute without a request. One piece can take longer than that.
+const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(15);
+
+/// A backup that is being made.
+pub(super) struct Work {
+    pub(super) name: String,
+    pub(super) held: wire::Backup,
+    pub(super) cipher: Option<(Cipher, Encryption)>,
+    /// An earlier attempt may have copied some pieces.
+    pub(super) is_resumed: bool,
+}
+
+/// Why pieces did not come.
+pub(super) enum Broken {
+    /// The node does not hold the backup any more.
+    Gone,
+    /// The node does not answer. Another one may serve.
+    Unreachable(Failure),
+    Failed(Failure),
+}
+
+impl From<Failure> for Broken {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+/// Copies what is missing. Returns the digests of all pieces, in their order.
+pub(super) async fn copy(client: &Client, place: &Place, work: &Work) -> Result<Vec<String>, Broken> {
+    // Pieces in a new folder are those of another command that chose the same name.
+    let files = match work.is_resumed {
+        true => place.files(&work.name).await?,
+        false => Vec::new(),
+    };
+    let mut pieces: BTreeMap<u64, String> = files.iter().filter_map(|name| parse_piece(name)).collect();
+    pieces.retain(|piece, _| (1..=work.held.pieces).contains(piece));
+    let missing: Vec<u64> = (1..=work.held.pieces)
+        .filter(|piece| !pieces.contains_key(piece))
+        .collect();
+    let mib = |pieces: usize| {
+        (pieces as u64)
+            .saturating_mul(work.held.piece_bytes)
+            .min(work.held.bytes)
+            >> 20
+    };
+    let mut progress = Progress::counting("MiB", &work.name, work.held.bytes >> 20, mib(pieces.len()));
+    let source = Source::new(client, &work.held);
+    let copied = missing.into_iter().map(|piece| copy_piece(&source, place, work, piece));
+    let mut copied = stream::iter(copied).buffer_unordered(PIECES_AT_ONCE);
+    let mut keep_alive = Box::pin(source.keep_alive());
+    loop {
+        let done = tokio::select! {
+            done = copied.next() => done,
+            never = &mut keep_alive => match never {},
+        };
+        let Some((piece, digest)) = done.transpose()? else {
+            return Ok(pieces.into_values().collect());
+        };
+        pieces.insert(piece, digest);
+        progress.at(mib(pieces.len()));
+    }
+}
+
+async fn copy_piece(source: &Source<'_>, place: &Place, work: &Work, piece: u64) -> Result<(u64, String), Broken> {
+    let BackupPiece {
+        bytes,
+        sha256: expected,
+    } = source.fetch(piece, SILENT_MAX).await?;
+    if sha256(&bytes) != expected {
+        return Err(Failure::damaged(format!("piece {piece} was damaged on its way")).into());
+    }
+    let (stored, digest) = match &work.cipher {
+        Some((cipher, _)) => {
+            let sealed = cipher.seal(piece, piece == work.held.pieces, &bytes);
+            let digest = sha256(&sealed);
+            (sealed.into(), digest)
+        }
+        None => (bytes, expected),
+    };
+    let path = format!("{}/{}", work.name, piece_name(piece, &digest));
+    place.put(&path, stored).await?;
+    Ok((piece, digest))
+}
+
+/// The node that holds a backup.
+pub(super) struct Source<'a> {
+    client: &'a Client,
+    held: &'a wire::Backup,
+    /// First attempts share it, and a repetition holds it alone. Parallel downloads may fill a slow line, or make a
+    /// load balancer avoid the node.
+    line: RwLock<()>,
+}
+
+impl<'a> Source<'a> {
+    pub(super) fn new(client: &'a Client, held: &'a wire::Backup) -> Self {
+        let line = RwLock::new(());
+        Self { client, held, line }
+    }
+
+    async fn ask(&self, piece: u64) -> Result<BackupPiece, Error> {
+        Box::pin(self.client.backup_piece(self.held.node, &self.held.backup, piece)).await
+    }
+
+    /// A node that is busy is asked again, and one that does not answer for as long as `silent_max`.
+    pub(super) async fn fetch(&self, piece: u64, silent_max: Duration) -> Result<BackupPiece, Broken> {
+        let shared = self.line.read().await;
+        let mut answer = self.ask(piece).await;
+        drop(shared);
+        let patience = |is_busy| if is_busy { BUSY_MAX } else { silent_max };
+        let (mut alone, mut since) = (None, Instant::now());
+        loop {
+            match answer {
+                Ok(piece) => return Ok(piece),
+                Err(error) if error.code() == Some("not_found") => return Err(Broken::Gone),
+                Err(Error::Unavailable { problem, .. }) if since.elapsed() < patience(problem.is_some()) => {}
+                Err(error @ Error::Refused(_)) => return Err(Broken::Failed(error.into())),
+                Err(error) => return Err(Broken::Unreachable(error.into())),
+            }
+            if alone.is_none() {
+                alone = Some(self.line.write().await);
+                since = Instant::now();
+            }
+            tokio::time::sleep(ASK_AGAIN_AFTER).await;
+            answer = self.ask(piece).await;
+        }
+    }
+
+    /// Asks for a piece beyond the last one. The node refuses that cheaply, and counts the backup as in use.
+    async fn keep_alive(&self) -> Infallible {
+        loop {
+            tokio::time::sleep(KEEP_ALIVE_EVERY).await;
+            let _ = self.ask(self.held.pieces + 1).await;
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! HTTP to a bucket, with time-outs by progress. The library's own client limits the total time of a request, which
+//! no piece meets on a slow line.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream;
+use http_body_util::BodyExt;
+use jiff::SignedDuration;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+};
+use object_store::{ClientConfigKey, ClientOptions};
+use tokio::sync::{Notify, watch};
+
+/// An upload makes progress each time that the connection takes this much.
+const STEP_BYTES: usize = 16 << 10;
+/// A longer answer is an error. The manifest of a backup of 10 TiB is shorter.
+const ANSWER_BYTES_MAX: usize = 256 << 20;
+/// Each time-out doubles the allowed silence, up to this multiple of its first value. Buffers on the way may take
+/// most of a piece at once, and its progress from there on cannot be seen.
+const GROWTH_MAX: u32 = 16;
+
+/// How long a request may make no progress. Clones share it.
+#[derive(Debug, Clone)]
+pub(super) struct SilenceLimit {
+    first: Duration,
+    now: watch::Sender<Duration>,
+}
+
+impl SilenceLimit {
+    pub(super) fn new(first: Duration) -> Self {
+        let now = watch::Sender::new(first);
+        Self { first, now }
+    }
+
+    /// Does the work, unless `progress` is silent for too long.
+    async fn watch<T>(
+        &self,
+        progress: &Notify,
+        work: impl Future<Output = Result<T, HttpError>>,
+    ) -> Result<T, HttpError> {
+        let limit = *self.now.borrow();
+        let silence = async { while tokio::time::timeout(limit, progress.notified()).await.is_ok() {} };
+        tokio::select! {
+            biased;
+            done = work => done,
+            () = silence => {
+                let longer = limit.saturating_mul(2).min(self.first.saturating_mul(GROWTH_MAX));
+                self.now.send_modify(|now| *now = longer.max(*now));
+                let why = format!("the transfer made no progress for {limit:?}");
+                Err(HttpError::new_boxed(HttpErrorKind::Timeout, why.into()))
+            }
+        }
+    }
+}
+
+impl HttpConnector for SilenceLimit {
+    fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
+        let http = client(options).map_err(|error| object_store::Error::Generic {
+            store: "S3",
+            source: error.into(),
+        })?;
+        let limit = self.clone();
+        Ok(HttpClient::new(Transport { http, limit }))
+    }
+}
+
+/// Follows the library's settings for proxies, certificates and connecting.
+fn client(options: &ClientOptions) -> anyhow::Result<reqwest::Client> {
+    let text = |key| options.get_config_value(&key);
+    let is_on = |key| text(key).is_some_and(|on| ["1", "true", "on", "yes", "y"].contains(&&*on.to_lowercase()));
+    let mut builder = reqwest::Client::builder()
+        .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
+        .http1_only()
+        .https_only(!is_on(ClientConfigKey::AllowHttp))
+        .danger_accept_invalid_certs(is_on(ClientConfigKey::AllowInvalidCertificates));
+    if let Some(time) = text(ClientConfigKey::ConnectTimeout) {
+        builder = builder.connect_timeout(time.parse::<SignedDuration>()?.try_into()?);
+    }
+    let mut authorities = Vec::new();
+    if let Some(url) = text(ClientConfigKey::ProxyUrl) {
+        let excluded = text(ClientConfigKey::ProxyExcludes).and_then(|hosts| reqwest::NoProxy::from_string(&hosts));
+        // The URL may hold a password.
+        let proxy = reqwest::Proxy::all(url).map_err(|_| anyhow::anyhow!("AWS_PROXY_URL is not a URL"))?;
+        builder = builder.proxy(proxy.no_proxy(excluded));
+        if let Some(pem) = text(ClientConfigKey::ProxyCaCertificate) {
+            authorities.push(reqwest::Certificate::from_pem(pem.as_bytes())?);
+        }
+    }
+    let builder = match is_on(ClientConfigKey::NoSystemCertificates) {
+        true => builder.tls_certs_only(authorities),
+        false => builder.tls_certs_merge(authorities),
+    };
+    Ok(builder.build()?)
+}
+
+#[derive(Debug)]
+struct Transport {
+    http: reqwest::Client,
+    limit: SilenceLimit,
+}
+
+#[async_trait::async_trait]
+impl HttpService for Transport {
+    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        let (head, body) = request.into_parts();
+        let body = body.collect().await?.to_bytes();
+        let progress = Arc::new(Notify::new());
+        let body = if body.len() > STEP_BYTES {
+            let progress = progress.clone();
+            let steps = (0..body.len()).step_by(STEP_BYTES).map(move |at| {
+                progress.notify_one();
+                Ok::<_, Infallible>(body.slice(at..body.len().min(at + STEP_BYTES)))
+            });
+            reqwest::Body::wrap_stream(stream::iter(steps))
+        } else {
+            body.into()
+        };
+        let request = self.http.request(head.method, head.uri.to_string());
+        let exchange = async {
+            let mut response = request.headers(head.headers).body(body).send().await.map_err(broken)?;
+            let mut bytes = Vec::new();
+            progress.notify_one();
+            while let Some(chunk) = response.chunk().await.map_err(broken)? {
+                progress.notify_one();
+                if bytes.len() + chunk.len() > ANSWER_BYTES_MAX {
+                    let why = format!("the answer is larger than {ANSWER_BYTES_MAX} bytes");
+                    return Err(HttpError::new_boxed(HttpErrorKind::Decode, why.into()));
+                }
+                bytes.extend_from_slice(&chunk);
+            }
+            let mut answer = HttpResponse::new(bytes.into());
+            *answer.status_mut() = response.status();
+            *answer.headers_mut() = std::mem::take(response.headers_mut());
+            Ok(answer)
+        };
+        self.limit.watch(&progress, exchange).await
+    }
+}
+
+/// The kind tells the library whether to repeat the request.
+fn broken(error: reqwest::Error) -> HttpError {
+    let kind = if error.is_connect() {
+        HttpErrorKind::Connect
+    } else if error.is_builder() || error.is_redirect() {
+        HttpErrorKind::Unknown
+    } else {
+        HttpErrorKind::Interrupted
+    };
+    HttpError::new(kind, error.without_url())
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::time::sleep;
+
+    use super::*;
+
+    const MINUTE: Duration = Duration::from_secs(60);
+
+    /// Whether a transfer with these pauses between its steps ends well.
+    async fn passes(limit: &SilenceLimit, pauses_s: &[u64]) -> bool {
+        let progress = Notify::new();
+        let work = async {
+            for pause in pauses_s {
+                sleep(Duration::from_secs(*pause)).await;
+                progress.notify_one();
+            }
+            Ok(())
+        };
+        limit.watch(&progress, work).await.is_ok()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn only_silence_ends_a_transfer() {
+        let limit = SilenceLimit::new(MINUTE);
+        assert!(passes(&limit, &[59; 100]).await);
+        assert!(!passes(&limit, &[1, 61]).await);
+        assert!(
+            passes(&limit, &[1, 119]).await,
+            "the next attempt may be silent for longer"
+        );
+        for _ in 0..10 {
+            assert!(!passes(&limit, &[60 * u64::from(GROWTH_MAX) + 1]).await);
+        }
+    }
+}
