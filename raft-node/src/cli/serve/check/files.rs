@@ -76,6 +76,10 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
 
 fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Result<()> {
     let dir = &config.data_dir;
+    let refusal = NodeDir::refusal_in(dir).map_err(|error| anyhow::anyhow!("failed to read its file REFUSED: {error}"));
+    if let Some(refusal) = refusal? {
+        bail!(refusal);
+    }
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let (from, to) = (entry.path(), copy.join(entry.file_name()));
