@@ -2,6 +2,8 @@
 
 use std::net::Ipv6Addr;
 
+use crate::problem::cut;
+
 /// Ids stand in JSON, whose numbers are exact below 2^53.
 pub const NODE_ID_MAX: u64 = (1 << 53) - 1;
 
@@ -13,7 +15,7 @@ pub fn check_peer_addr(text: &str) -> Result<(), String> {
     if is_host_and_port(text) {
         Ok(())
     } else {
-        Err(format!("{text:?} is not HOST:PORT"))
+        Err(cut(format_args!("{text:?} is not HOST:PORT")))
     }
 }
 
@@ -24,7 +26,9 @@ pub fn check_peer_addr(text: &str) -> Result<(), String> {
 pub fn check_client_url(text: &str) -> Result<(), String> {
     match authority(text) {
         Some(authority) if is_host_and_port(authority) => Ok(()),
-        _ => Err(format!("{text:?} is not http://HOST:PORT or https://HOST:PORT")),
+        _ => Err(cut(format_args!(
+            "{text:?} is not http://HOST:PORT or https://HOST:PORT"
+        ))),
     }
 }
 

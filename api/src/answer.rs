@@ -6,9 +6,12 @@ use std::task::{Context, Poll, ready};
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
+use http::HeaderMap;
 use hyper::body::{Body as HttpBody, Frame, SizeHint};
 
+use crate::app::App;
 use crate::budget::{Budget, Share};
+use crate::known;
 use crate::problem::Problem;
 
 /// A longer answer goes to the connection in pieces of this, as the peer takes them: handed over
@@ -17,19 +20,39 @@ const PIECE_BYTES: usize = 64 << 10;
 /// A shorter answer is not counted: its head takes as much.
 const COUNTED_BYTES_MIN: u64 = 1 << 10;
 
-/// The same answer, counted; refused if there is no room for it. Streams are bounded by themselves.
-pub(crate) fn held(budget: &Budget, response: Response) -> Result<Response, Problem> {
-    let bytes = match response.body().size_hint().exact() {
-        Some(bytes) if bytes >= COUNTED_BYTES_MIN => bytes,
-        _ => return Ok(response),
-    };
-    let mut share = Share::default();
-    budget.take(&mut share, usize::try_from(bytes).unwrap_or(usize::MAX))?;
-    Ok(holding(share, bytes, response))
+/// Among the extensions of an answer that has its share.
+#[derive(Clone)]
+struct Counted;
+
+/// The bytes of the answer that are still to be counted. Streams are bounded by themselves.
+pub(crate) fn uncounted_bytes(response: &Response) -> usize {
+    match response.body().size_hint().exact() {
+        Some(bytes) if bytes >= COUNTED_BYTES_MIN && response.extensions().get::<Counted>().is_none() => {
+            usize::try_from(bytes).unwrap_or(usize::MAX)
+        }
+        _ => 0,
+    }
+}
+
+/// The same answer, counted for the caller that the headers name; refused if there is no room for it.
+pub(crate) async fn held(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
+    let share = known::share_for(app, headers, uncounted_bytes(&response)).await;
+    held_in(&app.answers, share, response)
+}
+
+fn held_in(budget: &Budget, mut share: Share, response: Response) -> Result<Response, Problem> {
+    match uncounted_bytes(&response) {
+        0 => Ok(response),
+        bytes => {
+            budget.grow(&mut share, bytes)?;
+            Ok(holding(share, bytes as u64, response))
+        }
+    }
 }
 
 /// The same for an answer that cannot be refused any more, and whose share was therefore taken in advance.
-pub(crate) fn holding(share: Share, bytes: u64, response: Response) -> Response {
+pub(crate) fn holding(share: Share, bytes: u64, mut response: Response) -> Response {
+    response.extensions_mut().insert(Counted);
     response.map(|body| {
         Body::new(Held {
             body,
@@ -97,7 +120,7 @@ mod tests {
     async fn an_answer_goes_in_pieces_and_gives_its_share_back_with_the_last() {
         let budget = budget(200 << 10);
         let text: Vec<u8> = (0..150 << 10).map(|n: u32| (n % 251) as u8).collect();
-        let answer = || held(&budget, Response::new(Body::from(text.clone())));
+        let answer = || held_in(&budget, Share::default(), Response::new(Body::from(text.clone())));
         let mut first = answer().unwrap().into_body();
         assert_eq!(first.size_hint().exact(), Some(150 << 10));
         assert_eq!(answer().unwrap_err().code(), "overloaded");
@@ -114,8 +137,8 @@ mod tests {
     #[tokio::test]
     async fn what_is_small_or_has_no_length_is_not_counted() {
         let budget = budget(0);
-        assert!(held(&budget, Response::new(Body::from("short"))).is_ok());
+        assert!(held_in(&budget, Share::default(), Response::new(Body::from("short"))).is_ok());
         let endless = futures::stream::iter([Ok::<_, axum::Error>(Bytes::from(vec![0; 4096]))]);
-        assert!(held(&budget, Response::new(Body::from_stream(endless))).is_ok());
+        assert!(held_in(&budget, Share::default(), Response::new(Body::from_stream(endless))).is_ok());
     }
 }

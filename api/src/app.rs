@@ -15,6 +15,7 @@ use crate::files::Files;
 use crate::inbox::index::Inbox;
 use crate::issuers::Issuers;
 use crate::kept::KeptMessages;
+use crate::long_work::Turns;
 use crate::metrics::Metrics;
 use crate::outgoing::Outgoing;
 use crate::password::Hasher;
@@ -35,6 +36,7 @@ pub(crate) struct App {
     pub(crate) places: Places,
     pub(crate) bodies: Budget,
     pub(crate) answers: Budget,
+    pub(crate) turns: Turns,
     pub(crate) files: Files,
     pub(crate) sign_ins: SignIns,
     pub(crate) issuers: Issuers,
@@ -69,6 +71,7 @@ impl App {
             places: Places::new(&limits, &metrics),
             bodies: Budget::of_bodies(&limits, &metrics),
             answers: Budget::of_answers(&limits, &metrics),
+            turns: Turns::new(),
             files: Files::new(&limits),
             sign_ins: SignIns::new(accounts.trusted_proxies.clone()),
             issuers: Issuers::new(accounts.issuers.clone()),

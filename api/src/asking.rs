@@ -1,5 +1,6 @@
 //! The two ways to the replica: a write and a read, each with what its answer's headers say.
 
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use http::header::HeaderValue;
@@ -7,7 +8,9 @@ use quorate_state_machine::apply::Response as Done;
 use quorate_state_machine::{Act, Answered, Ask, Caller, Command, Envelope, GetPosition, Position, SpaceId};
 
 use crate::app::App;
+use crate::budget::Share;
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
+use crate::metered::Metered;
 use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::request::{Call, ReadIntent, WriteIntent};
@@ -54,6 +57,8 @@ impl Committed<Done> {
 pub(crate) struct Read<A> {
     pub(crate) answer: A,
     pub(crate) position: Position,
+    /// What a large answer takes of the budget until its JSON is counted.
+    _share: Option<Share>,
 }
 
 /// The replica keeps deadlines itself; should it once not, the caller still gets an answer.
@@ -126,21 +131,31 @@ impl Call {
 
     pub(crate) async fn read<Q: Ask>(&self, intent: ReadIntent, question: Q) -> Result<Read<Q::Answer>, Problem> {
         let (caller, options) = (intent.caller()?, intent.options);
-        let asked = self.app.replica.ask(caller, question, options);
+        let mut metered = Metered::new(caller, question, &self.app.answers);
+        let asked = self.app.replica.read(&mut metered, options);
         let answered = tokio::time::timeout_at(latest(options.deadline), asked)
             .await
             .unwrap_or_else(|_| Err(ReplicaError::NotReady("no answer in time".to_owned())));
-        let answered = match answered {
-            Ok(answered) => answered,
+        let (answered, share) = match answered {
+            Ok(()) => metered.into_outcome()?,
             Err(ReplicaError::PositionExpired) => return Err(self.expired(options).await),
             Err(error) => return Err(Problem::from_replica(error, true, self.path_and_query())),
         };
+        if share.is_some() {
+            // The handler goes on aside, to write the JSON.
+            self.is_long.store(true, Ordering::Relaxed);
+            tokio::task::yield_now().await;
+        }
         if answered.as_admin {
             self.note_look(intent.caller()?);
         }
         let position = position_of(&answered);
         match answered.answer {
-            Ok(answer) => Ok(Read { answer, position }),
+            Ok(answer) => Ok(Read {
+                answer,
+                position,
+                _share: share,
+            }),
             Err(rejection) => {
                 let problem = Problem::refused(rejection).with_header(X_POSITION, header(position));
                 Err(if problem.is_position_expired() {

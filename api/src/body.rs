@@ -7,13 +7,19 @@ use std::time::Duration;
 use axum::body::Body;
 use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
+use http::HeaderMap;
 use http_body_util::BodyExt;
 use tokio::time::Instant;
 
-use crate::budget::{Budget, Share};
+use crate::app::App;
+use crate::budget::{LARGE_BYTES, Share};
 use crate::config::Limits;
-use crate::places::{Class, Place, Places};
+use crate::known;
+use crate::places::{Class, Place};
 use crate::problem::{Kind, Problem};
+
+/// Until it is answered, a body is also held as a command, and as that command's encoding.
+pub(crate) const COPIES: usize = 2;
 
 /// A body in memory, and its share of what all bodies may take.
 #[derive(Default)]
@@ -34,10 +40,10 @@ pub(crate) struct Streamed {
 pub(crate) async fn read(
     body: &mut Body,
     declared_bytes: Option<u64>,
-    limits: &Limits,
-    budget: &Budget,
-    places: &Places,
+    app: &App,
+    headers: &HeaderMap,
 ) -> Result<Received, Problem> {
+    let App { limits, places, .. } = app;
     let bytes_max = limits.body_bytes_max;
     let too_large = || Problem::too_large(format!("a body has at most {bytes_max} bytes"));
     if declared_bytes.is_some_and(|bytes| bytes > bytes_max as u64) {
@@ -68,10 +74,14 @@ pub(crate) async fn read(
         let Some(part) = frame else { break };
         let part = part.map_err(|error| Problem::bad_request(format!("failed to read the body: {error}")))?;
         let Ok(data) = part.into_data() else { continue };
-        if first.len() + all.len() + data.len() > bytes_max {
+        let bytes = first.len() + all.len() + data.len();
+        if bytes > bytes_max {
             return Err(too_large());
         }
-        budget.take(&mut share, data.len())?;
+        if bytes > LARGE_BYTES && !share.is_large() {
+            share = known::share_for(app, headers, bytes).await;
+        }
+        app.bodies.grow_with_copies(&mut share, bytes, COPIES)?;
         // Most bodies come in one piece, which is then not copied.
         if first.is_empty() && all.is_empty() {
             first = data;

@@ -1,14 +1,15 @@
 //! The state machine's own rules for names and fields, asked before anything is proposed, so that
 //! bad input costs no log entry. Apply asks them again.
 
+use quorate_client::wire::NewNode;
 use quorate_client::wire::schema::NUMBER_MAX;
-use quorate_client::wire::{Attributes, NewNode};
 use quorate_state_machine::limits::{BATCH_MESSAGES_MAX, NEW_ROOM_MEMBERS_MAX};
-use quorate_state_machine::records::VALUE_BYTES_MAX;
-use quorate_state_machine::{Code, Rejection, fields, names};
-use serde_json::Value;
+use quorate_state_machine::{Rejection, fields, names};
 
 use crate::address::{NODE_ID_MAX, authority, check_client_url, check_peer_addr};
+use crate::json::bodies::{LockData, StoredValue};
+use crate::json::free::{FreeObject, FreeValue};
+use crate::json::scan;
 use crate::problem::Problem;
 
 /// A name in `what`, for example `room`.
@@ -37,7 +38,7 @@ pub(crate) fn reply_to(seq: u64) -> Result<(), Problem> {
 pub(crate) fn batch_size(messages: usize) -> Result<(), Problem> {
     if messages > BATCH_MESSAGES_MAX {
         return Err(Problem::too_large(format!(
-            "a batch has at most {BATCH_MESSAGES_MAX} messages, this one has {messages}"
+            "a batch has at most {BATCH_MESSAGES_MAX} messages"
         )));
     }
     if messages == 0 {
@@ -49,8 +50,7 @@ pub(crate) fn batch_size(messages: usize) -> Result<(), Problem> {
 pub(crate) fn new_room_members(members: &[String]) -> Result<(), Problem> {
     if members.len() > NEW_ROOM_MEMBERS_MAX {
         return Err(Problem::too_large(format!(
-            "a room is created with at most {NEW_ROOM_MEMBERS_MAX} members, these are {}",
-            members.len()
+            "a room is created with at most {NEW_ROOM_MEMBERS_MAX} members"
         )));
     }
     members.iter().try_for_each(|member| name("members", member))
@@ -99,90 +99,63 @@ pub(crate) fn password(password: &str) -> Result<(), Problem> {
 /// in a few more levels: without this bound one message could make a page unreadable.
 const ATTRIBUTES_DEPTH_MAX: usize = 64;
 
+/// With the body around it, that is all that parsers commonly read.
+const VALUE_DEPTH_MAX: usize = 126;
+
 /// The object as text, as commands carry it.
-pub(crate) fn attributes(attributes: &Attributes) -> Result<String, Problem> {
-    attributes_of(attributes, fields::attributes)
+pub(crate) fn attributes<const BYTES_MAX: usize>(attributes: FreeObject<BYTES_MAX>) -> Result<String, Problem> {
+    attributes_size(&attributes)?;
+    let text = free("attributes", attributes.0, ATTRIBUTES_DEPTH_MAX)?;
+    exact("attributes", text)
 }
 
-/// The same for those of a message, which may be longer.
-pub(crate) fn message_attributes(attributes: &Attributes) -> Result<String, Problem> {
-    attributes_of(attributes, fields::message_attributes)
-}
-
-fn attributes_of(attributes: &Attributes, check: fn(&str) -> Result<(), Rejection>) -> Result<String, Problem> {
-    if attributes.values().any(|value| !fits(value, ATTRIBUTES_DEPTH_MAX - 1)) {
-        return Err(Problem::bad_request(format!(
-            "attributes are nested at most {ATTRIBUTES_DEPTH_MAX} deep"
-        )));
-    }
-    attributes.values().try_for_each(|value| exact("attributes", value))?;
-    let text = serde_json::to_string(attributes).expect("a JSON object can be written");
-    check(&text).map_err(Problem::refused)?;
-    Ok(text)
-}
-
-/// Only whether those of a message are too large: where that has to be known before all else that may be wrong with them.
-pub(crate) fn message_attributes_size(attributes: &Attributes) -> Result<(), Problem> {
-    let text = serde_json::to_string(attributes).expect("a JSON object can be written");
-    match fields::message_attributes(&text) {
-        Err(rejection) if rejection.code == Code::TooLarge => Err(Problem::refused(rejection)),
-        _ => Ok(()),
+/// Only whether they are too large: where that has to be known before all else that may be wrong with them.
+pub(crate) fn attributes_size<const BYTES_MAX: usize>(attributes: &FreeObject<BYTES_MAX>) -> Result<(), Problem> {
+    match attributes.0.0 {
+        Some(_) => Ok(()),
+        None => Err(Problem::too_large(format!("attributes have at most {BYTES_MAX} bytes"))),
     }
 }
-
-fn exact(what: &str, value: &Value) -> Result<(), Problem> {
-    let why = "a number lies between -2^53 and 2^53, so that every language can hold it";
-    match is_exact(value) {
-        true => Ok(()),
-        false => Err(Problem::bad_request(format!("{what}: {why}"))),
-    }
-}
-
-/// Numbers stay below 2^53: above it not every language tells two of them apart.
-fn is_exact(value: &Value) -> bool {
-    match value {
-        Value::Number(number) => number.as_f64().is_some_and(|number| number.abs() < TWO_TO_53),
-        Value::Array(values) => values.iter().all(is_exact),
-        Value::Object(values) => values.values().all(is_exact),
-        _ => true,
-    }
-}
-
-const TWO_TO_53: f64 = 9_007_199_254_740_992.0;
 
 /// What a holder of a lock says of himself, as text.
-pub(crate) fn lock_data(data: &Value) -> Result<String, Problem> {
-    if !fits(data, ATTRIBUTES_DEPTH_MAX) {
-        return Err(Problem::bad_request(format!(
-            "data is nested at most {ATTRIBUTES_DEPTH_MAX} deep"
-        )));
-    }
-    let text = data.to_string();
+pub(crate) fn lock_data(data: LockData) -> Result<String, Problem> {
+    let text = free("data", data, ATTRIBUTES_DEPTH_MAX)?;
     fields::lock_data(&text).map_err(Problem::refused)?;
     Ok(text)
 }
 
 /// The same of a candidate. Its numbers are held to the contract, which those of locks never were.
-pub(crate) fn candidate_data(data: &Value) -> Result<String, Problem> {
-    let text = lock_data(data)?;
-    exact("data", data)?;
+pub(crate) fn candidate_data(data: LockData) -> Result<String, Problem> {
+    exact("data", lock_data(data)?)
+}
+
+/// What a user keeps, as text.
+pub(crate) fn user_value(value: StoredValue) -> Result<String, Problem> {
+    free("value", value, VALUE_DEPTH_MAX)
+}
+
+/// The value of a record, as text.
+pub(crate) fn record_value(value: StoredValue) -> Result<String, Problem> {
+    exact("value", user_value(value)?)
+}
+
+fn free<const BYTES_MAX: usize>(what: &str, value: FreeValue<BYTES_MAX>, depth_max: usize) -> Result<String, Problem> {
+    let too_large = || Problem::too_large(format!("{what} has at most {BYTES_MAX} bytes"));
+    let text = value.0.ok_or_else(too_large)?;
+    if scan::depth(&text) > depth_max {
+        return Err(Problem::bad_request(format!(
+            "{what}: JSON is nested at most {depth_max} deep"
+        )));
+    }
     Ok(text)
 }
 
-/// The value of a record, as text. The command checks how deep it is.
-pub(crate) fn record_value(value: &Value) -> Result<String, Problem> {
-    let text = value.to_string();
-    if text.len() > VALUE_BYTES_MAX {
-        return Err(Problem::too_large(format!("value has at most {VALUE_BYTES_MAX} bytes")));
+/// Numbers stay below 2^53: above it not every language tells two of them apart.
+fn exact(what: &str, text: String) -> Result<String, Problem> {
+    const TWO_TO_53: f64 = 9_007_199_254_740_992.0;
+    if scan::numbers(&text).any(|number| number.abs() >= TWO_TO_53) {
+        let why = "a number lies between -2^53 and 2^53, so that every language can hold it";
+        return Err(Problem::bad_request(format!("{what}: {why}")));
     }
-    exact("value", value)?;
     Ok(text)
-}
-
-fn fits(value: &Value, depth: usize) -> bool {
-    match value {
-        Value::Array(values) => depth > 0 && values.iter().all(|value| fits(value, depth - 1)),
-        Value::Object(values) => depth > 0 && values.values().all(|value| fits(value, depth - 1)),
-        _ => true,
-    }
 }

@@ -45,10 +45,12 @@ pub struct Limits {
     /// over a slow line has one.
     pub bodies_max: usize,
     /// Bytes of all requests' bodies that this node holds, from their arrival to the answer. What
-    /// does not fit gets 429 `overloaded`. Buffers grow by doubling, so it may be twice in memory.
+    /// does not fit gets 429 `overloaded`. A body above 32 KiB counts three times, for the copies that are made of it.
+    /// Such bodies get three quarters together, and those of one caller a quarter.
     pub bodies_bytes_max: usize,
     /// Bytes of all answers that this node holds until they are written. An answer to a read that
-    /// does not fit becomes 429 `overloaded`: a page has up to 32 MiB, and a reader all his time.
+    /// does not fit becomes 429 `overloaded`: a page has up to 64 MiB, and a reader all his time. The rows of a large
+    /// page count while they are read. Large answers are shared out as large bodies are.
     pub answers_bytes_max: usize,
     /// Uploads under way, a quarter of them of one user. One more gets 429 `overloaded`.
     pub uploads_max: usize,

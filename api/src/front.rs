@@ -7,6 +7,8 @@ mod noted;
 mod user_rate;
 
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -15,7 +17,7 @@ use axum::response::Response;
 use futures::FutureExt;
 use http::header::{self, HeaderValue};
 use http::request::Parts;
-use http::{Request, StatusCode, Version};
+use http::{HeaderMap, Request, StatusCode, Version};
 use hyper::body::Body as _;
 
 use attended::Attended;
@@ -24,11 +26,13 @@ pub(crate) use user_rate::{check as check_rate, check_more as check_rate_of_more
 
 use crate::app::App;
 use crate::body::{self, Received, Streamed};
+use crate::budget::LARGE_BYTES;
+use crate::long_work::{self, HUGE_BYTES};
 use crate::operation::{BodyRule, Operation, Rule};
 use crate::places::Class;
-use crate::problem::Problem;
+use crate::problem::{Kind, Problem};
 use crate::request::Call;
-use crate::{answer, socket};
+use crate::{answer, bus, sign_in, socket};
 
 /// Runs one request from its first header to its answer.
 pub(crate) async fn enter<F, Fut>(
@@ -53,10 +57,7 @@ where
     let answered = AssertUnwindSafe(admit(&app, operation, &attended, parts, &mut body, handler))
         .catch_unwind()
         .await;
-    let mut response = match answered {
-        Ok(Ok(response)) if rule == Rule::Read => {
-            answer::held(&app.answers, response).unwrap_or_else(|problem| problem.into_response(&request_id))
-        }
+    let response = match answered {
         Ok(Ok(response)) => response,
         Ok(Err(problem)) => {
             match rule {
@@ -71,6 +72,8 @@ where
             Problem::internal("the request met a defect of this node", is_write).into_response(&request_id)
         }
     };
+    let counted = counted(&app, &attended, response).await;
+    let mut response = counted.unwrap_or_else(|problem| problem.into_response(&request_id));
     if response.status() == StatusCode::UNAUTHORIZED && attended.has_token {
         // RFC 6750, section 3.1.
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
@@ -123,11 +126,12 @@ where
         }
         Rule::Write(rule) => {
             media_type::check(&parts.headers, rule, body.is_end_stream())?;
-            body::read(body, attended.declared_bytes, &app.limits, &app.bodies, &app.places).await?
+            body::read(body, attended.declared_bytes, app, &parts.headers).await?
         }
     };
     // Only now: a body on its way must not keep out those that are there.
     let place = class.map(|class| app.places.take(class)).transpose()?;
+    let is_long = Arc::new(AtomicBool::new(bytes.len() > LARGE_BYTES));
     let call = Call {
         app: Arc::clone(app),
         operation,
@@ -135,11 +139,60 @@ where
         body: bytes,
         request_id: attended.request_id(),
         place: Mutex::new(place),
+        is_long: Arc::clone(&is_long),
         step: None,
     };
-    let answered = handler(call).await;
+    let mut turn = None;
+    if call.body.len() > LARGE_BYTES {
+        refuse_stranger(&call).await?;
+        let timeout = call.timeout().unwrap_or(app.limits.request_timeout);
+        turn = app.turns.take(call.body.len(), timeout).await?;
+    }
+    let answered = long_work::run(pin!(handler(call)), &is_long, turn).await;
     if let Some(rest) = lent.and_then(Arc::into_inner) {
         *body = rest.into_inner();
     }
     answered
+}
+
+/// The 401 for a huge body comes before the body is parsed. For others the contract has the 400s first.
+async fn refuse_stranger(call: &Call) -> Result<(), Problem> {
+    let (route, headers) = (call.operation.path, &call.parts.headers);
+    let needs_no_caller = sign_in::is_one(route, call.operation.rule)
+        || route == bus::INCOMING_ROUTE
+        || sign_in::ACCOUNT_ROUTES.contains(&route) && call.app.accounts.is_sign_up(headers);
+    if call.body.len() <= HUGE_BYTES || needs_no_caller {
+        return Ok(());
+    }
+    let caller = call.app.accounts.caller(headers)??;
+    call.check_known(&caller, call.deadline()?).await
+}
+
+/// Holds the answer's share of the budget until it is written. Of writes and errors only large answers count: the others
+/// are too small to be worth refusing.
+async fn counted(app: &App, attended: &Attended, response: Response) -> Result<Response, Problem> {
+    let (bytes, is_success) = (answer::uncounted_bytes(&response), response.status().is_success());
+    let is_large = bytes > LARGE_BYTES;
+    let counts = match attended.rule {
+        Rule::Probe => false,
+        Rule::Read if is_success => bytes > 0,
+        _ => is_large,
+    };
+    if !counts {
+        return Ok(response);
+    }
+    let credentials = if is_large {
+        attended.credentials()
+    } else {
+        HeaderMap::new()
+    };
+    let held = answer::held(app, &credentials, response).await;
+    held.map_err(|problem| match attended.rule {
+        // A 429 would say that nothing was written.
+        Rule::Write(_) if is_success => Problem::new(
+            Kind::CommitUnknown,
+            "the write was applied, but this node holds too many unread answers to send this one",
+        ),
+        _ => problem,
+    })
 }

@@ -1,67 +1,66 @@
 //! JSON bodies, read strictly: an object where the contract says object, known fields only, no
 //! field twice, and no null where a field should rather be absent.
+//!
+//! Nothing that a caller sends or stores becomes a tree, which can take a hundred times the memory of its text. Start at
+//! `bodies` for requests, and at `writer` for answers.
+
+pub(crate) mod bodies;
+pub(crate) mod free;
+pub(crate) mod lists;
+pub(crate) mod scan;
+mod writer;
 
 use std::fmt;
 use std::marker::PhantomData;
 
 use quorate_client::wire;
-use quorate_client::wire::{Attributes, BatchPost, Join, UserRole, schema};
+use quorate_client::wire::{Join, UserRole, schema};
 use quorate_state_machine::Role;
 use quorate_state_machine::command::Patch;
 use schemars::JsonSchema;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{DeserializeOwned, MapAccess, Visitor};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::problem::Problem;
+use self::bodies::Attributes;
+pub(crate) use self::writer::{Object, is_json};
+use crate::problem::{Problem, cut};
 
 /// Reads the whole body as one JSON object.
 pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     let text = std::str::from_utf8(body).map_err(|_| Problem::bad_request("the body is not UTF-8"))?;
-    object(text).map_err(|error| Problem::bad_request(format!("failed to read the JSON body: {error}")))
+    object(text).map_err(|error| Problem::bad_request(cut(format_args!("failed to read the JSON body: {error}"))))
 }
 
 /// The same of a text, which may go on being borrowed from.
 pub(crate) fn object<'de, T: Deserialize<'de>>(text: &'de str) -> serde_json::Result<T> {
-    let Object(value) = serde_json::from_str(text)?;
+    let OnlyObject(value) = serde_json::from_str(text)?;
     Ok(value)
 }
 
 /// A struct from an object only: serde's derived structs would also be read from an array, field
 /// by field in the order of their declaration.
-struct Object<T>(T);
+#[derive(Debug, Serialize)]
+pub(crate) struct OnlyObject<T>(pub(crate) T);
 
-impl<'de, T: Deserialize<'de>> Deserialize<'de> for Object<T> {
+impl<'de, T: Deserialize<'de>> Deserialize<'de> for OnlyObject<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct OnlyMap<T>(PhantomData<T>);
 
         impl<'de, T: Deserialize<'de>> Visitor<'de> for OnlyMap<T> {
-            type Value = Object<T>;
+            type Value = OnlyObject<T>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("a JSON object")
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
-                T::deserialize(MapAccessDeserializer::new(map)).map(Object)
+                T::deserialize(MapAccessDeserializer::new(map)).map(OnlyObject)
             }
         }
 
         deserializer.deserialize_map(OnlyMap(PhantomData))
     }
-}
-
-/// A batch. As `wire::PostBatch`, but each message must be an object.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Batch {
-    #[serde(deserialize_with = "objects")]
-    pub(crate) messages: Vec<BatchPost>,
-}
-
-pub(crate) fn objects<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<BatchPost>, D::Error> {
-    let messages = Vec::<Object<BatchPost>>::deserialize(deserializer)?;
-    Ok(messages.into_iter().map(|Object(message)| message).collect())
 }
 
 /// A merge patch (RFC 7396) of a user: absent keeps, null removes.
@@ -83,7 +82,7 @@ pub(crate) struct UserPatch {
     pub(crate) attributes: Option<Option<Attributes>>,
     #[serde(deserialize_with = "nullable")]
     pub(crate) role: Option<Option<UserRole>>,
-    #[serde(deserialize_with = "text")]
+    #[serde(deserialize_with = "present")]
     #[schemars(with = "schema::Name")]
     pub(crate) user: Option<String>,
     #[serde(deserialize_with = "nullable")]
@@ -131,9 +130,9 @@ where
     Option::deserialize(deserializer).map(Some)
 }
 
-/// What cannot be removed: absent is none (by `default`), null is an error.
-fn text<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    String::deserialize(deserializer).map(Some)
+/// Absent is none (by `default`), null is an error.
+pub(crate) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+    T::deserialize(deserializer).map(Some)
 }
 
 /// What the command carries for one field of a merge patch.
@@ -143,17 +142,6 @@ pub(crate) fn patch<T>(field: Option<Option<T>>) -> Patch<T> {
         Some(None) => Patch::Remove,
         Some(Some(value)) => Patch::Set(value),
     }
-}
-
-/// Attributes are checked before they are stored; text that is no object is shown as none rather
-/// than keeping the whole page from being read.
-pub(crate) fn attributes(text: Option<String>) -> Option<wire::Attributes> {
-    text.and_then(|text| serde_json::from_str(&text).ok())
-}
-
-/// The same of any value that was stored as text.
-pub(crate) fn value(text: Option<String>) -> Option<serde_json::Value> {
-    text.and_then(|text| serde_json::from_str(&text).ok())
 }
 
 pub(crate) fn role(role: Role) -> wire::Role {
@@ -166,8 +154,9 @@ pub(crate) fn role(role: Role) -> wire::Role {
 
 #[cfg(test)]
 mod tests {
-    use quorate_client::wire::{NewRoom, NewUser, Post, PutMember};
+    use quorate_client::wire::PutMember;
 
+    use super::bodies::{BatchPost as Post, NewRoom, NewUser, PostBatch as Batch};
     use super::*;
 
     fn refused<T: DeserializeOwned>(body: &str) {
@@ -234,7 +223,7 @@ mod tests {
         assert_eq!(patch(display_name), Patch::Set("A".to_owned()));
         assert_eq!(patch(email), Patch::Remove);
         assert_eq!(patch(password), Patch::Keep);
-        assert_eq!(patch(attributes), Patch::Keep);
+        assert!(attributes.is_none());
         assert_eq!(patch(role), Patch::Keep);
         assert_eq!((user, patch(avatar)), (None, Patch::Keep));
         refused::<UserPatch>(r#"{"name":"b"}"#);

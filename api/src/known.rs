@@ -7,6 +7,7 @@ use quorate_state_machine::{Caller, Code, GetPosition, UserId, WhoAmI};
 
 use crate::app::App;
 use crate::asking::latest;
+use crate::budget::{LARGE_BYTES, Share};
 use crate::problem::Problem;
 use crate::rate_key::RateKey;
 use crate::replica::{Level, ReadOptions, ReplicaError};
@@ -55,6 +56,14 @@ pub(crate) async fn rate_key(app: &App, headers: &HeaderMap) -> Option<RateKey> 
         Ok(Err(_)) | Err(_) => None,
     };
     Some(user.map_or(RateKey::Nobody, RateKey::User))
+}
+
+/// An empty share for a body or an answer of this size. Only a large one needs to know the caller.
+pub(crate) async fn share_for(app: &App, headers: &HeaderMap, bytes: usize) -> Share {
+    match bytes > LARGE_BYTES {
+        true => Share::large(rate_key(app, headers).await),
+        false => Share::default(),
+    }
 }
 
 async fn user(app: &App, caller: Caller) -> Option<UserId> {

@@ -8,9 +8,10 @@ use quorate_client::wire;
 use quorate_state_machine::{Fatal, Mentions, Message, MessageRef, PageSink, Seq, StoredPage};
 use serde::Serialize;
 
+use crate::files;
+use crate::json::{Object, is_json};
 use crate::kept::KeptMessages;
-use crate::time::{Rfc3339, format_ms};
-use crate::{files, json};
+use crate::time::Rfc3339;
 
 /// What a page's buffer grows by at most before there is anything to write: one of the longest messages grows again.
 const PAGE_BYTES_AHEAD_MAX: usize = 64 << 10;
@@ -91,12 +92,18 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
         time(out, redacted_at_ms);
     }
     // Checked before they were stored, but text that is no object must not spoil the whole page.
-    let attributes = attributes.and_then(|text| serde_json::from_str::<wire::Attributes>(text).ok());
-    if let Some(attributes) = attributes {
+    if let Some(attributes) = attributes.filter(|text| text.starts_with('{') && is_json(text)) {
         out.extend_from_slice(b",\"attributes\":");
-        plain(out, &attributes);
+        out.extend_from_slice(attributes.as_bytes());
     }
     out.push(b'}');
+}
+
+/// The same as a part of another answer.
+pub(crate) fn message(message: Message) -> Object {
+    let mut out = Vec::new();
+    write(&mut out, &message.borrowed());
+    Object::reopen(out)
 }
 
 /// The page's messages from a seq on, with commas before all but the page's first. Says where each of them lies.
@@ -151,6 +158,8 @@ impl PageSink for PageBody<'_> {
 
     fn take(&mut self, page: &StoredPage<'_>) -> Result<(), Fatal> {
         let out = &mut self.out;
+        // A read that turns out to be long begins again.
+        out.clear();
         out.reserve(PAGE_BYTES_LEAST);
         out.extend_from_slice(b"{\"messages\":[");
         match self.extras.is_empty() {
@@ -224,8 +233,11 @@ pub(crate) fn shown_mentions(text: Option<&str>) -> Option<wire::Mentions> {
     }
 }
 
-/// The same for GET, pages and streams, so that all three show the same bytes.
-pub(crate) fn message(message: Message) -> wire::Message {
+/// The model that tests compare with.
+#[cfg(test)]
+pub(crate) fn on_the_wire(message: Message) -> wire::Message {
+    use crate::time::format_ms;
+
     wire::Message {
         room: message.room,
         seq: message.seq.0,
@@ -243,7 +255,7 @@ pub(crate) fn message(message: Message) -> wire::Message {
         count: message.count.0,
         edited_at: message.edited_at_ms.map(format_ms),
         redacted_at: message.redacted_at_ms.map(format_ms),
-        attributes: json::attributes(message.attributes),
+        attributes: message.attributes.and_then(|text| serde_json::from_str(&text).ok()),
     }
 }
 
@@ -282,7 +294,6 @@ mod tests {
         }
     }
 
-    /// GET and pages show the bytes that streams and edits show, which serde writes.
     #[test]
     fn the_bytes_are_those_of_serde() {
         let mut texts: Vec<String> = ["", "刚到,香得很。", "a\"b", "a\\b", "a/b", "\u{7f}\u{80}\u{2028}", "😀"]
@@ -302,7 +313,7 @@ mod tests {
             full.kind.clone_from(&text);
             full.client_id = Some(text.clone());
             full.text = Some(text);
-            assert_eq!(written(&full), serde_json::to_string(&super::message(full)).unwrap());
+            assert_eq!(written(&full), serde_json::to_string(&on_the_wire(full)).unwrap());
         }
     }
 
@@ -312,7 +323,7 @@ mod tests {
             text: None,
             client_id: Some("c".to_owned()),
             reply_to: Some(Seq(u64::MAX)),
-            attributes: Some("{\"a\":[1,2.50,1e3,null],\"b\":{}}".to_owned()),
+            attributes: Some("{\"a\":[1,2.5,1000.0,null],\"b\":{}}".to_owned()),
             edited_at_ms: Some(0),
             redacted_at_ms: Some(u64::MAX),
             rev: Revision(u64::MAX),
@@ -323,7 +334,7 @@ mod tests {
         };
         assert_eq!(
             written(&full),
-            serde_json::to_string(&super::message(full.clone())).unwrap()
+            serde_json::to_string(&on_the_wire(full.clone())).unwrap()
         );
         for attributes in ["", "[]", "{"] {
             let broken = Message {
@@ -331,10 +342,7 @@ mod tests {
                 ..full.clone()
             };
             assert!(!written(&broken).contains("attributes"));
-            assert_eq!(
-                written(&broken),
-                serde_json::to_string(&super::message(broken)).unwrap()
-            );
+            assert_eq!(written(&broken), serde_json::to_string(&on_the_wire(broken)).unwrap());
         }
         assert_eq!(
             written(&message()),

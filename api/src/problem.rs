@@ -1,5 +1,7 @@
 //! Errors as the contract writes them: RFC 9457 with `code`, `request_id`, `retryable`, `outcome`.
 
+use std::fmt::{self, Write};
+
 use axum::body::Body;
 use axum::response::Response;
 use http::StatusCode;
@@ -7,6 +9,7 @@ use http::header::{self, HeaderName, HeaderValue};
 use quorate_client::wire::socket::SocketProblem;
 use quorate_client::wire::{LockHolder, QueuedWaiter};
 use quorate_state_machine::{Code, Position, Rejection};
+use serde_json::value::RawValue;
 
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
 use crate::replica::{AdminError, ReplicaError};
@@ -181,12 +184,32 @@ pub(crate) struct Problem {
 /// Who holds a lock, and who waits for it.
 #[derive(Debug, Clone, serde::Serialize, schemars::JsonSchema)]
 pub(crate) struct HeldBy {
-    pub(crate) holders: Vec<LockHolder>,
+    #[schemars(with = "Vec<LockHolder>")]
+    pub(crate) holders: Vec<Box<RawValue>>,
     pub(crate) queue: Vec<QueuedWaiter>,
 }
 
 /// A detail may quote what the caller sent; longer ones are cut, so that an error stays small.
 const DETAIL_BYTES_MAX: usize = 512;
+
+/// Formats no more than a detail keeps. Quoted with escapes, a string of a body can be six times as long as the body.
+pub(crate) fn cut(detail: impl fmt::Display) -> String {
+    struct Cut(String);
+
+    impl Write for Cut {
+        fn write_str(&mut self, text: &str) -> fmt::Result {
+            let fitting = text.floor_char_boundary(DETAIL_BYTES_MAX - self.0.len());
+            self.0.push_str(&text[..fitting]);
+            if fitting < text.len() { Err(fmt::Error) } else { Ok(()) }
+        }
+    }
+
+    let mut out = Cut(String::new());
+    if write!(out, "{detail}").is_err() {
+        out.0.push('…');
+    }
+    out.0
+}
 
 /// Seconds. Failover takes a fraction of one, and a queue drains as fast.
 const RETRY_AFTER_S: u64 = 1;
@@ -195,8 +218,7 @@ impl Problem {
     pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
         let mut detail: String = detail.into();
         if detail.len() > DETAIL_BYTES_MAX {
-            detail.truncate(detail.floor_char_boundary(DETAIL_BYTES_MAX));
-            detail.push('…');
+            detail = cut(detail);
         }
         let status = kind.row().0;
         let mut headers = Vec::new();

@@ -9,6 +9,7 @@ use serde::Serialize;
 
 use crate::asking::{Committed, header as position_header};
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_ACCEL_BUFFERING, X_POSITION};
+use crate::json::Object;
 use crate::message;
 use crate::problem::Problem;
 
@@ -22,6 +23,10 @@ pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Result<Response
     serde_json::to_writer(&mut buffer, body)
         .map_err(|error| Problem::internal(format!("failed to write the answer: {error}"), false))?;
     Ok(json_bytes(status, buffer))
+}
+
+pub(crate) fn object(status: StatusCode, object: Object) -> Response {
+    json_bytes(status, object.end())
 }
 
 /// JSON that is written already.

@@ -1,6 +1,7 @@
 //! One request, from bytes to values. The body is already there (see `front`); the methods here are
 //! called in the order in which the contract lists its checks, and each gives the 400 of its part.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -33,6 +34,8 @@ pub(crate) struct Call {
     pub(crate) request_id: String,
     /// Its place among the requests at work; none for probes. Held to exchange it, never across an await.
     pub(crate) place: Mutex<Option<Place>>,
+    /// Set by a large body or a large read. The handler then runs aside (see `long_work`).
+    pub(crate) is_long: Arc<AtomicBool>,
     /// There if it is an operation of a transaction, which then proposes its command.
     pub(crate) step: Option<Step>,
 }

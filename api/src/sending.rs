@@ -7,20 +7,24 @@ use quorate_state_machine::codec::Since;
 use quorate_state_machine::{FileId, Mentions, NewMessage, SendMessages, Seq, fields, files};
 
 use crate::checks;
+use crate::json::bodies::{BatchPost, PostBatch};
 use crate::problem::Problem;
 use crate::time::{format_ms, parse_ms};
 
 /// One message, or a batch that applies whole or not at all; none of it too large.
 #[derive(Debug)]
 pub(crate) struct Outgoing {
-    messages: Vec<wire::BatchPost>,
+    messages: Vec<BatchPost>,
     batch: bool,
 }
 
 impl Outgoing {
     /// The 413s go before the 400s of all.
-    pub(crate) fn one(post: wire::Post) -> Result<Self, Problem> {
-        let message = wire::BatchPost::from(post);
+    pub(crate) fn one(post: impl Into<BatchPost>) -> Result<Self, Problem> {
+        let message: BatchPost = post.into();
+        if message.sender.is_some() || message.sent_at.is_some() {
+            return Err(Problem::bad_request("only a message in a batch has sender or sent_at"));
+        }
         size(&message)?;
         Ok(Self {
             messages: vec![message],
@@ -29,7 +33,8 @@ impl Outgoing {
     }
 
     /// The same of many, and of how many there are.
-    pub(crate) fn batch(messages: Vec<wire::BatchPost>) -> Result<Self, Problem> {
+    pub(crate) fn batch(batch: PostBatch) -> Result<Self, Problem> {
+        let messages: Vec<BatchPost> = batch.messages.0.into_iter().map(|message| message.0).collect();
         checks::batch_size(messages.len())?;
         messages.iter().try_for_each(size)?;
         Ok(Self { messages, batch: true })
@@ -71,17 +76,14 @@ pub(crate) fn sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::Sen
 }
 
 /// The 413s of one message.
-fn size(message: &wire::BatchPost) -> Result<(), Problem> {
+fn size(message: &BatchPost) -> Result<(), Problem> {
     checks::text(&message.text)?;
-    message
-        .attributes
-        .as_ref()
-        .map_or(Ok(()), checks::message_attributes_size)
+    message.attributes.as_ref().map_or(Ok(()), checks::attributes_size)
 }
 
 /// The 400s of one message.
-fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
-    let wire::BatchPost {
+fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
+    let BatchPost {
         text,
         client_id,
         kind,
@@ -92,7 +94,6 @@ fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
         thread,
         mentions,
         files,
-        ..
     } = message;
     checks::optional(client_id.as_deref(), fields::client_id)?;
     checks::optional(kind.as_deref(), fields::kind)?;
@@ -103,6 +104,7 @@ fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
     let mentions = mentions.map_or(Mentions::Nobody, self::mentions);
     mentions.check(thread.is_some()).map_err(Problem::refused)?;
     let files: Vec<FileId> = files
+        .0
         .iter()
         .map(|id| id.parse())
         .collect::<Result<_, _>>()
@@ -113,7 +115,7 @@ fn new_message(message: wire::BatchPost) -> Result<NewMessage, Problem> {
         client_id,
         kind,
         reply_to: reply_to.map(Seq),
-        attributes: attributes.as_ref().map(checks::message_attributes).transpose()?,
+        attributes: attributes.map(checks::attributes).transpose()?,
         sender,
         sent_at_ms: sent_at.as_deref().map(sent_at_ms).transpose()?,
         thread: Since(thread.map(Seq)),

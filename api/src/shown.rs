@@ -1,35 +1,36 @@
-//! Rooms, users and locks as JSON, for lists, overviews and events.
+//! Rooms, users and locks as JSON, for lists, overviews and events. Each has the form of its type in `wire`.
 
 use quorate_client::wire;
 use quorate_state_machine::{
     FullLock, Join, LockHolder, LockMode, LockWaiter, Retention, Room, RoomKind, Summary, User, UserRole,
 };
+use serde_json::value::RawValue;
 
+use crate::json::Object;
+use crate::problem::HeldBy;
 use crate::time::format_ms;
 use crate::{json, message};
 
-pub(crate) fn room(room: Room) -> wire::Room {
-    wire::Room {
-        room: room.room,
-        id: room.id.0,
-        kind: kind(room.kind),
-        title: room.title,
-        attributes: json::attributes(room.attributes),
-        created_at: format_ms(room.created_at_ms),
-        created_by: room.created_by,
-        first_seq: room.first_seq.0,
-        last_seq: room.last_seq.0,
-        member_count: room.member_count,
-        rev: room.rev.0,
-        join: room.join.0.map(|join| match join {
-            Join::Open => wire::Join::Open,
-            Join::Invite => wire::Join::Invite,
-        }),
-        retention: room
-            .retention
-            .0
-            .map(|Retention { age_ms, messages }| wire::Retention { age_ms, messages }),
-    }
+pub(crate) fn room(room: Room) -> Object {
+    let join = room.join.0.map(|join| match join {
+        Join::Open => wire::Join::Open,
+        Join::Invite => wire::Join::Invite,
+    });
+    let retention = |Retention { age_ms, messages }| wire::Retention { age_ms, messages };
+    Object::default()
+        .field("room", &room.room)
+        .field("id", &room.id.0)
+        .field("kind", &kind(room.kind))
+        .optional("title", room.title)
+        .stored("attributes", room.attributes.as_deref())
+        .field("created_at", &format_ms(room.created_at_ms))
+        .field("created_by", &room.created_by)
+        .field("first_seq", &room.first_seq.0)
+        .field("last_seq", &room.last_seq.0)
+        .field("member_count", &room.member_count)
+        .field("rev", &room.rev.0)
+        .optional("join", join)
+        .optional("retention", room.retention.0.map(retention))
 }
 
 pub(crate) fn kind(kind: RoomKind) -> wire::RoomKind {
@@ -40,18 +41,17 @@ pub(crate) fn kind(kind: RoomKind) -> wire::RoomKind {
     }
 }
 
-pub(crate) fn user(user: User) -> wire::User {
-    wire::User {
-        user: user.user,
-        id: user.id.0,
-        display_name: user.display_name,
-        email: user.email,
-        attributes: json::attributes(user.attributes),
-        created_at: format_ms(user.created_at_ms),
-        rev: user.rev.0,
-        role: user_role(user.role.0),
-        avatar: user.avatar.0,
-    }
+pub(crate) fn user(user: User) -> Object {
+    Object::default()
+        .field("user", &user.user)
+        .field("id", &user.id.0)
+        .field("display_name", &user.display_name)
+        .optional("email", user.email)
+        .stored("attributes", user.attributes.as_deref())
+        .field("created_at", &format_ms(user.created_at_ms))
+        .field("rev", &user.rev.0)
+        .field("role", &user_role(user.role.0))
+        .optional("avatar", user.avatar.0)
 }
 
 pub(crate) fn user_role(role: UserRole) -> wire::UserRole {
@@ -62,55 +62,75 @@ pub(crate) fn user_role(role: UserRole) -> wire::UserRole {
     }
 }
 
-pub(crate) fn summary(summary: Summary) -> wire::Summary {
-    wire::Summary {
-        room: room(summary.room),
-        role: json::role(summary.role),
-        joined_seq: summary.joined_seq.0,
-        last_message: summary.last_message.map(message::message),
-        read: summary.unread.read.0,
-        unread: summary.unread.unread,
-        mentions: summary.unread.mentions,
-        muted: summary.unread.muted,
-    }
+pub(crate) fn summary(summary: Summary) -> Object {
+    room(summary.room)
+        .field("role", &json::role(summary.role))
+        .field("joined_seq", &summary.joined_seq.0)
+        .object("last_message", summary.last_message.map(message::message))
+        .field("read", &summary.unread.read.0)
+        .field("unread", &summary.unread.unread)
+        .field("mentions", &summary.unread.mentions)
+        .optional("muted", summary.unread.muted.then_some(true))
 }
 
 /// At a time of the replicated clock. That time may be behind what the state has (an answer of another
 /// moment) or ahead of it (while there is no leader): no span is negative.
-pub(crate) fn lock(full: FullLock, now_ms: u64) -> wire::LockStatus {
-    let holder = |holder: LockHolder| wire::LockHolder {
-        owner: holder.owner,
-        token: holder.token.0,
-        expires_in_ms: holder.expires_ms.saturating_sub(now_ms),
-        data: json::value(holder.data),
+pub(crate) fn lock(full: FullLock, now_ms: u64) -> Object {
+    let mode = match full.sharer_count {
+        0 => wire::LockMode::Exclusive,
+        _ => wire::LockMode::Shared,
     };
-    let waiter = |(waiter, mode): (LockWaiter, LockMode)| wire::QueuedWaiter {
-        owner: waiter.owner,
+    let broken = full.broken.as_ref().map(|broken| wire::LockBroken {
+        by: broken.by.clone(),
+        reason: broken.reason.clone(),
+        at: format_ms(broken.at_ms),
+    });
+    let lock = &full.lock;
+    Object::default()
+        .field("lock", &lock.lock)
+        .field("mode", &mode)
+        .list("holders", holders(&full, now_ms))
+        .field("holder_count", &(full.sharer_count + u32::from(lock.holder.is_some())))
+        .field("queue", &queue(&full, now_ms))
+        .field("waiters", &lock.waiters)
+        .field("last_token", &lock.last_token.0)
+        .field("rev", &lock.rev.0)
+        .optional("broken", broken)
+}
+
+/// The part of it that a refusal tells.
+pub(crate) fn held_by(full: &FullLock, now_ms: u64) -> HeldBy {
+    let raw = |holder: Object| serde_json::from_slice::<Box<RawValue>>(&holder.end()).expect("it was written as JSON");
+    HeldBy {
+        holders: holders(full, now_ms).map(raw).collect(),
+        queue: queue(full, now_ms),
+    }
+}
+
+fn holders(full: &FullLock, now_ms: u64) -> impl Iterator<Item = Object> {
+    full.lock
+        .holder
+        .iter()
+        .chain(&full.sharers)
+        .map(move |holder: &LockHolder| {
+            Object::default()
+                .field("owner", &holder.owner)
+                .field("token", &holder.token.0)
+                .field("expires_in_ms", &holder.expires_ms.saturating_sub(now_ms))
+                .stored("data", holder.data.as_deref())
+        })
+}
+
+fn queue(full: &FullLock, now_ms: u64) -> Vec<wire::QueuedWaiter> {
+    let waiter = |(waiter, mode): (&LockWaiter, &LockMode)| wire::QueuedWaiter {
+        owner: waiter.owner.clone(),
         waiting_ms: now_ms.saturating_sub(waiter.asked_ms),
         mode: match mode {
             LockMode::Exclusive => wire::LockMode::Exclusive,
             LockMode::Shared => wire::LockMode::Shared,
         },
     };
-    let lock = full.lock;
-    wire::LockStatus {
-        lock: lock.lock,
-        mode: match full.sharer_count {
-            0 => wire::LockMode::Exclusive,
-            _ => wire::LockMode::Shared,
-        },
-        holder_count: u64::from(full.sharer_count) + u64::from(lock.holder.is_some()),
-        holders: lock.holder.into_iter().chain(full.sharers).map(holder).collect(),
-        queue: lock.queue.into_iter().zip(full.modes).map(waiter).collect(),
-        waiters: u64::from(lock.waiters),
-        last_token: lock.last_token.0,
-        rev: lock.rev.0,
-        broken: full.broken.map(|broken| wire::LockBroken {
-            by: broken.by,
-            reason: broken.reason,
-            at: format_ms(broken.at_ms),
-        }),
-    }
+    full.lock.queue.iter().zip(&full.modes).map(waiter).collect()
 }
 
 /// A lock that was never taken, or is forgotten.

@@ -2,7 +2,7 @@
 
 use bytes::BytesMut;
 use quorate_client::wire;
-use quorate_state_machine::{EventBody, Fact, Message, Position, Revision, RoomChange, RoomChangeBody};
+use quorate_state_machine::{EventBody, Fact, Message, Position, Revision, Room, RoomChange, RoomChangeBody};
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
@@ -52,19 +52,10 @@ pub(crate) fn change(frames: &mut BytesMut, room: &str, change: RoomChange) -> b
 /// The event that tells it, and its data.
 pub(crate) fn told(room: &str, rev: Revision, body: RoomChangeBody) -> Option<(&'static str, Vec<u8>)> {
     Some(match body {
-        RoomChangeBody::Message(message) => ("message", json(&message::message(*message))),
+        RoomChangeBody::Message(message) => ("message", message::message(*message).end()),
         RoomChangeBody::Edited(message) => ("edit", json(&edited(rev, *message))),
         RoomChangeBody::Redacted(message) => ("redact", json(&redacted(rev, *message))),
-        RoomChangeBody::Room(room) => {
-            let rev = rev.0;
-            (
-                "room",
-                json(&wire::Room {
-                    rev,
-                    ..shown::room(*room)
-                }),
-            )
-        }
+        RoomChangeBody::Room(room) => ("room", shown::room(Room { rev, ..*room }).end()),
         RoomChangeBody::Event(event) => {
             let (name, facts) = event.body.told()?;
             let rev = event.rev.0;

@@ -8,14 +8,14 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use http::uri::PathAndQuery;
 use http::{Request, header};
-use quorate_client::wire::TxnOperation;
 use quorate_state_machine::Command;
 use quorate_state_machine::apply::Response as Done;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use tokio::sync::oneshot;
 
 use crate::asking::Committed;
 use crate::header_names::{REQUEST_TIMEOUT_MS, X_USER};
+use crate::json::bodies::TxnOperation;
 use crate::operation::{BodyRule, Operation, Rule};
 use crate::problem::Problem;
 use crate::request::Call;
@@ -68,13 +68,19 @@ impl Route {
     }
 
     /// The request as it would come alone from the transaction's caller, without key and conditions.
-    fn call(&self, whole: &Call, target: PathAndQuery, body: Option<&Value>, step: Step) -> Result<Call, Problem> {
+    fn call(
+        &self,
+        whole: &Call,
+        target: PathAndQuery,
+        body: Option<Box<RawValue>>,
+        step: Step,
+    ) -> Result<Call, Problem> {
         let body = match (self.operation.rule, body) {
             (Rule::Write(BodyRule::Unused), Some(_)) => return Err(Problem::bad_request("this operation has no body")),
             (Rule::Write(BodyRule::Json | BodyRule::MergePatch), None) => {
                 return Err(Problem::bad_request("this operation needs a body"));
             }
-            (_, body) => body.map_or(Bytes::new(), |body| body.to_string().into()),
+            (_, body) => body.map_or(Bytes::new(), |body| String::from(Box::<str>::from(body)).into()),
         };
         let (mut parts, ()) = Request::new(()).into_parts();
         (parts.method, parts.uri) = (self.operation.method.clone(), target.into());
@@ -90,6 +96,7 @@ impl Route {
             body,
             request_id: whole.request_id.clone(),
             place: Mutex::default(),
+            is_long: Arc::clone(&whole.is_long),
             step: Some(step),
         })
     }
@@ -99,9 +106,9 @@ impl Route {
 pub(crate) async fn begin(
     routes: &[Route],
     whole: &Call,
-    operation: &TxnOperation,
+    operation: TxnOperation,
 ) -> Result<(Command, Paused), Problem> {
-    let (method, path, body) = (operation.method.as_str(), &operation.path, operation.body.as_ref());
+    let (method, path, body) = (operation.method.as_str(), &operation.path, operation.body);
     // The parser would drop a fragment without a word.
     let target = path
         .parse::<PathAndQuery>()

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::app::App;
-use crate::asking::{Read, position_of};
+use crate::asking::position_of;
 use crate::feed::outlet::{self, Outlet};
 use crate::feed::{self, End};
 use crate::places::Class;
@@ -142,7 +142,7 @@ impl<Q: Ask + Clone> Run<Q> {
                 read = self.read(level) => read?,
                 () = &mut watch.end => return Err(End::Silent),
             };
-            let Some(Read { answer, position }) = read else {
+            let Some((answer, position)) = read else {
                 due = Instant::now() + RETRY_AFTER;
                 continue;
             };
@@ -157,7 +157,7 @@ impl<Q: Ask + Clone> Run<Q> {
     }
 
     /// None: this node cannot say just now.
-    async fn read(&self, level: Level) -> Result<Option<Read<Option<Q::Answer>>>, End> {
+    async fn read(&self, level: Level) -> Result<Option<(Option<Q::Answer>, Position)>, End> {
         let options = ReadOptions {
             deadline: deadline_within(self.app.limits.request_timeout),
             level,
@@ -172,7 +172,7 @@ impl<Q: Ask + Clone> Run<Q> {
                     Err(rejection) if rejection.code == Code::NotFound => None,
                     Err(_) => return Err(End::Silent),
                 };
-                Ok(Some(Read { answer, position }))
+                Ok(Some((answer, position)))
             }
             Err(ReplicaError::ShuttingDown | ReplicaError::PositionExpired) => Err(End::Silent),
             Err(_) => Ok(None),

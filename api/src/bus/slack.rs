@@ -1,33 +1,46 @@
-//! What tools post to Slack's incoming hooks, as the text of a message.
+//! What tools post to Slack's incoming hooks, as the text of a message. The JSON is made canonical, and its parts are then
+//! slices of that text. A part that is absent is the empty string.
 
-use serde_json::{Map, Value};
+use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
+use crate::json::free::FreeObject;
+use crate::json::scan::children;
 use crate::problem::Problem;
 use crate::{json, percent};
 
 /// The body is JSON, or a form with the JSON in `payload`. Tools name either under any media type, so that is not asked.
 pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
-    let payload: Map<String, Value> = match form_payload(body)? {
-        Some(payload) => json::parse(payload.as_bytes())?,
-        None => json::parse(body)?,
+    let payload = match form_payload(body)? {
+        Some(payload) => canonical(payload.as_bytes())?,
+        None => canonical(body)?,
     };
-    let payload = Value::Object(payload);
-    if !matches!(payload["text"], Value::String(_) | Value::Null) {
+    let [text, blocks, attachments] = fields(&payload, ["text", "blocks", "attachments"]);
+    if !(matches!(text, "" | "null") || text.starts_with('"')) {
         return Err(Problem::bad_request("text must be a string"));
     }
-    let mut lines = Lines::default();
-    lines.text(&payload["text"]);
-    let said = lines.0.pop();
-    lines.blocks(&payload["blocks"]);
-    each(&payload["attachments"]).for_each(|attachment| lines.attachment(attachment));
-    // Beside blocks, `text` is often their summary for notifications.
-    if let Some(said) = said.filter(|said| !lines.0.contains(said)) {
-        lines.0.insert(0, said);
+    let mut lines = Lines {
+        summary: words(text),
+        all: String::new(),
+    };
+    lines.blocks(blocks);
+    each(attachments).for_each(|attachment| lines.attachment(attachment));
+    let mut text = lines.all;
+    if !lines.summary.trim().is_empty() {
+        text = lines.summary + "\n" + &text;
     }
-    if lines.0.is_empty() {
-        return Err(Problem::bad_request("there is no text in text, blocks or attachments"));
+    match text.pop() {
+        None => Err(Problem::bad_request("there is no text in text, blocks or attachments")),
+        Some(_) if text.len() > TEXT_BYTES_MAX => Err(Problem::too_large(format!(
+            "text, blocks and attachments make at most {TEXT_BYTES_MAX} bytes of text"
+        ))),
+        Some(_) => Ok(text),
     }
-    Ok(lines.0.join("\n"))
+}
+
+fn canonical(body: &[u8]) -> Result<String, Problem> {
+    let payload: FreeObject<{ usize::MAX }> = serde_json::from_slice(body)
+        .map_err(|error| Problem::bad_request(format!("failed to read the JSON body: {error}")))?;
+    Ok(payload.0.0.unwrap_or_default())
 }
 
 fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
@@ -54,77 +67,113 @@ fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
     Ok(Some(payload))
 }
 
-fn each(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
+/// The elements, if it is a list.
+fn each(list: &str) -> impl Iterator<Item = &str> {
+    children(if list.starts_with('[') { list } else { "" })
 }
 
-/// None of them is blank.
-#[derive(Default)]
-struct Lines(Vec<String>);
+/// The values of these fields, if it is an object.
+fn fields<'a, const N: usize>(object: &'a str, names: [&str; N]) -> [&'a str; N] {
+    let mut values = [""; N];
+    let mut children = children(if object.starts_with('{') { object } else { "" });
+    while let (Some(key), Some(value)) = (children.next(), children.next()) {
+        if let Some(place) = names.iter().position(|name| **name == key[1..key.len() - 1]) {
+            values[place] = value;
+        }
+    }
+    values
+}
+
+fn string(value: &str) -> Option<String> {
+    value.starts_with('"').then(|| serde_json::from_str(value).ok())?
+}
+
+struct Lines {
+    /// The field `text`. Beside blocks it is often their summary for notifications, so a line that repeats it clears it.
+    summary: String,
+    /// None of them is blank, and each has its line end. It stops growing once it is too long for a message.
+    all: String,
+}
 
 impl Lines {
     fn push(&mut self, line: String) {
-        if !line.trim().is_empty() {
-            self.0.push(line);
+        if line.trim().is_empty() || self.all.len() > TEXT_BYTES_MAX + 1 {
+            return;
         }
+        if line == self.summary {
+            self.summary.clear();
+        }
+        self.all.extend([line.as_str(), "\n"]);
     }
 
-    fn text(&mut self, text: &Value) {
+    fn text(&mut self, text: &str) {
         self.push(words(text));
     }
 
-    fn pair(&mut self, first: &Value, between: &str, second: &Value) {
-        let mut parts = vec![words(first), words(second)];
-        parts.retain(|part| !part.is_empty());
-        self.push(parts.join(between));
+    fn pair(&mut self, first: &str, between: &str, second: &str) {
+        let (first, second) = (words(first), words(second));
+        let between = if first.is_empty() || second.is_empty() {
+            ""
+        } else {
+            between
+        };
+        self.push(first + between + &second);
     }
 
-    fn blocks(&mut self, blocks: &Value) {
-        for block in each(blocks) {
-            if let Some("rich_text_section" | "rich_text_quote" | "rich_text_preformatted") = block["type"].as_str() {
-                self.push(each(&block["elements"]).map(rich_text).collect());
+    fn blocks(&mut self, blocks: &str) {
+        for block in each(blocks).filter(|block| block.starts_with('{')) {
+            let names = ["type", "text", "url", "fields", "alt_text", "image_url", "elements"];
+            let [type_, text, url, own_fields, alt_text, image_url, elements] = fields(block, names);
+            if let Some("rich_text_section" | "rich_text_quote" | "rich_text_preformatted") = string(type_).as_deref() {
+                self.push(each(elements).map(rich_text).collect());
                 continue;
             }
-            self.pair(&block["text"], " ", &block["url"]);
-            each(&block["fields"]).for_each(|field| self.text(field));
-            self.pair(&block["alt_text"], " ", &block["image_url"]);
-            // The parser of JSON bounds the depth.
-            self.blocks(&block["elements"]);
+            self.pair(text, " ", url);
+            each(own_fields).for_each(|field| self.text(field));
+            self.pair(alt_text, " ", image_url);
+            // The canonical form bounds the depth.
+            self.blocks(elements);
         }
     }
 
-    fn attachment(&mut self, attachment: &Value) {
-        let before = self.0.len();
-        self.text(&attachment["pretext"]);
-        self.text(&attachment["author_name"]);
-        self.pair(&attachment["title"], " ", &attachment["title_link"]);
-        self.text(&attachment["text"]);
-        each(&attachment["fields"]).for_each(|field| self.pair(&field["title"], ": ", &field["value"]));
-        self.blocks(&attachment["blocks"]);
-        if self.0.len() == before {
-            self.text(&attachment["fallback"]);
+    fn attachment(&mut self, attachment: &str) {
+        let before = self.all.len();
+        let [pretext, author, title, link, text] =
+            fields(attachment, ["pretext", "author_name", "title", "title_link", "text"]);
+        let [own_fields, blocks, fallback, image_url, footer] =
+            fields(attachment, ["fields", "blocks", "fallback", "image_url", "footer"]);
+        self.text(pretext);
+        self.text(author);
+        self.pair(title, " ", link);
+        self.text(text);
+        for [title, value] in each(own_fields).map(|field| fields(field, ["title", "value"])) {
+            self.pair(title, ": ", value);
         }
-        self.text(&attachment["image_url"]);
-        self.text(&attachment["footer"]);
+        self.blocks(blocks);
+        if self.all.len() == before {
+            self.text(fallback);
+        }
+        self.text(image_url);
+        self.text(footer);
     }
 }
 
 /// Of a string, a number, or one of Slack's text objects.
-fn words(text: &Value) -> String {
-    match text {
-        Value::String(text) => without_markup(text),
-        Value::Number(number) => number.to_string(),
-        Value::Object(_) => words(&text["text"]),
+fn words(text: &str) -> String {
+    match text.bytes().next() {
+        Some(b'"') => without_markup(&string(text).unwrap_or_default()),
+        Some(b'-' | b'0'..=b'9') => text.to_owned(),
+        Some(b'{') => words(fields(text, ["text"])[0]),
         _ => String::new(),
     }
 }
 
 /// A piece of a line. Rich text has no markup.
-fn rich_text(piece: &Value) -> String {
-    match (piece["text"].as_str(), piece["url"].as_str(), piece["name"].as_str()) {
-        (Some(label), Some(url), _) => format!("{label} ({url})"),
-        (Some(text), ..) | (_, Some(text), _) => text.to_owned(),
-        (_, _, Some(emoji)) => format!(":{emoji}:"),
+fn rich_text(piece: &str) -> String {
+    match fields(piece, ["text", "url", "name"]).map(string) {
+        [Some(label), Some(url), _] => format!("{label} ({url})"),
+        [Some(text), ..] | [_, Some(text), _] => text,
+        [_, _, Some(emoji)] => format!(":{emoji}:"),
         _ => String::new(),
     }
 }
@@ -150,7 +199,7 @@ fn without_markup(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::*;
 

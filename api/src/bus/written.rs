@@ -3,50 +3,16 @@
 
 use quorate_state_machine::changes::{Content, Shown};
 use quorate_state_machine::{Revision, RoomChangeBody};
-use serde::Serialize;
 use serde_json::json;
 
+use crate::json::Object;
 use crate::time::format_ms;
 use crate::{shown, sse};
 
-/// A JSON object that is being written. Names of fields need no escapes.
-#[derive(Default)]
-pub(crate) struct Object(Vec<u8>);
-
 impl Object {
-    pub(crate) fn field(mut self, name: &str, value: &impl Serialize) -> Self {
-        self.name(name);
-        serde_json::to_writer(&mut self.0, value).expect("it has only texts and numbers");
-        self
-    }
-
-    pub(crate) fn optional(self, name: &str, value: Option<impl Serialize>) -> Self {
-        match value {
-            Some(value) => self.field(name, &value),
-            None => self,
-        }
-    }
-
-    pub(crate) fn list(mut self, name: &str, objects: impl Iterator<Item = Self>) -> Self {
-        self.name(name);
-        self.0.push(b'[');
-        for (n, object) in objects.enumerate() {
-            self.0.extend((n > 0).then_some(b','));
-            self.0.extend(object.end());
-        }
-        self.0.push(b']');
-        self
-    }
-
     /// Adds the fields of a change.
     pub(crate) fn change(self, change: Shown) -> Self {
         self.field("event", &change.item.kind.name()).rest_of(change)
-    }
-
-    /// It must have a field by now.
-    pub(crate) fn end(mut self) -> Vec<u8> {
-        self.0.push(b'}');
-        self.0
     }
 
     fn rest_of(self, Shown { item, room, content }: Shown) -> Self {
@@ -55,18 +21,6 @@ impl Object {
             .optional("room", room)
             .optional("gone", data.is_none().then_some(true))
             .written("data", data.as_deref().unwrap_or(b"{}"))
-    }
-
-    fn written(mut self, name: &str, json: &[u8]) -> Self {
-        self.name(name);
-        self.0.extend_from_slice(json);
-        self
-    }
-
-    fn name(&mut self, name: &str) {
-        self.0.extend(if self.0.is_empty() { b"{\"" } else { b",\"" });
-        self.0.extend(name.as_bytes());
-        self.0.extend(b"\":");
     }
 }
 
@@ -89,7 +43,7 @@ pub(super) fn hook_event(change: Shown, now_ms: u64) -> Vec<u8> {
 fn data(rev: Revision, room: &str, content: Content) -> Option<Vec<u8>> {
     let data = match content {
         Content::InRoom(body) => return sse::told(room, rev, body).map(|(_, data)| data),
-        Content::User(user) => return Some(sse::json(&shown::user(*user))),
+        Content::User(user) => return Some(shown::user(*user).end()),
         Content::Record(record) => {
             let object = Object::default()
                 .field("collection", &record.collection)

@@ -1,6 +1,9 @@
 //! Smaller pictures, made when they are asked for and kept in memory. A small file may hold a huge picture, so every step
 //! has a bound.
 
+mod cost;
+mod lossless;
+
 use std::io::Cursor;
 use std::num::NonZero;
 use std::sync::Arc;
@@ -9,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::TryStreamExt;
 use image::metadata::Orientation;
-use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, ImageResult};
+use image::{DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader, ImageResult};
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 use quorate_state_machine::files::File;
@@ -23,10 +26,13 @@ use crate::problem::{Kind, Problem};
 
 /// The longest side that is made.
 pub(crate) const SIDE_MAX: u32 = 2048;
-/// Of the original: its file, its pixels (a phone's 50 megapixels fit), and their memory. More is 422.
+/// Of the original: its file, its pixels (a phone's 50 megapixels fit), and their memory with what the decoder needs.
+/// More is 422. The smaller picture takes the place of the file.
 const FILE_BYTES_MAX: u64 = 32 << 20;
 const PIXELS_MAX: u64 = 52_000_000;
 const DECODED_BYTES_MAX: u64 = 160 << 20;
+/// What the decoder of PNG may take for a row, and for profiles and texts, which are compressed.
+const PNG_EXTRA_BYTES_MAX: u64 = 8 << 20;
 /// What a decoder may take only to tell a picture's size.
 const HEADER_BYTES_MAX: u64 = 4 << 20;
 /// Pictures at work: one for each four cores, and at most so many. Others wait, each with a place among the downloads.
@@ -126,7 +132,7 @@ impl Pictures {
             original.extend_from_slice(&piece);
         }
         let work = tokio::task::spawn_blocking(move || {
-            let made = shrink(&original, format, frame);
+            let made = shrink(original, format, frame);
             kept.insert(key, made.clone());
             drop(turn);
             made
@@ -143,19 +149,31 @@ pub(crate) fn size_of(head: &[u8], media_type: &str) -> Option<Size> {
         let side = |bytes: &[u8]| u32::from_le_bytes([bytes[0], bytes[1], bytes[2], 0]) + 1;
         return Some((side(head.get(24..27)?), side(head.get(27..30)?)));
     }
-    let (decoder, orientation) = open(head, format, HEADER_BYTES_MAX).ok()?;
+    let (decoder, orientation) = open(Bytes::copy_from_slice(head), format, HEADER_BYTES_MAX).ok()?;
     Some(turned(decoder.dimensions(), orientation))
 }
 
 /// Of an animation, the first frame. Nothing but the pixels is taken over.
-fn shrink(original: &[u8], format: ImageFormat, frame: Size) -> Made {
-    let (decoder, orientation) = open(original, format, DECODED_BYTES_MAX).map_err(|_| DAMAGED)?;
+fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
+    let opening_bytes_max = match format {
+        ImageFormat::Png => PNG_EXTRA_BYTES_MAX,
+        _ => DECODED_BYTES_MAX,
+    };
+    // The decoder of JPEG makes a copy of the file, so no other one must stay.
+    let original = Bytes::from(original);
+    let (mut decoder, orientation) = open(original.clone(), format, opening_bytes_max).map_err(why_not)?;
     let size = decoder.dimensions();
-    let hides_more = format == ImageFormat::WebP && has_huge_frame(original);
-    if is_huge(size) || hides_more || decoder.total_bytes() > DECODED_BYTES_MAX {
+    if is_huge(size) {
         return Err(TOO_LARGE);
     }
-    let mut picture = DynamicImage::from_decoder(decoder).map_err(|_| DAMAGED)?;
+    let needed = decoder.total_bytes() + extra_bytes(&original, format, &decoder).ok_or(DAMAGED)?;
+    let left = DECODED_BYTES_MAX.checked_sub(needed).ok_or(TOO_LARGE)?;
+    drop(original);
+    if format == ImageFormat::Gif {
+        // A frame may have another size than the picture. It then takes a buffer of its own, and a quarter more for indexes.
+        decoder.set_limits(limits(left / 5 * 4)).map_err(why_not)?;
+    }
+    let mut picture = DynamicImage::from_decoder(decoder).map_err(why_not)?;
     // Turned afterwards, when it is small.
     let frame = turned(frame, orientation);
     if !fits(size, frame) {
@@ -174,38 +192,43 @@ fn shrink(original: &[u8], format: ImageFormat, frame: Size) -> Made {
     })
 }
 
-fn open(bytes: &[u8], format: ImageFormat, memory_bytes_max: u64) -> ImageResult<(impl ImageDecoder, Orientation)> {
+/// What the decoder needs beside the pixels. None if the file is damaged.
+fn extra_bytes(original: &[u8], format: ImageFormat, decoder: &impl ImageDecoder) -> Option<u64> {
+    let size = decoder.dimensions();
+    // A JPEG without a height says it only behind its pixels.
+    let row_bytes = decoder.total_bytes().checked_div(size.1.into())?;
+    match format {
+        ImageFormat::Jpeg => Some(cost::of_jpeg(original, size)),
+        ImageFormat::WebP => cost::of_webp(original, size, decoder.color_type().has_alpha()),
+        // Rows as they are inflated, unfiltered and expanded.
+        ImageFormat::Png => Some(8 * row_bytes + PNG_EXTRA_BYTES_MAX),
+        // An index for each pixel.
+        _ => Some(cost::pixels(size)),
+    }
+}
+
+fn why_not(error: ImageError) -> &'static str {
+    match error {
+        ImageError::Limits(_) => TOO_LARGE,
+        _ => DAMAGED,
+    }
+}
+
+fn limits(memory_bytes_max: u64) -> image::Limits {
     let mut limits = image::Limits::default();
     limits.max_alloc = Some(memory_bytes_max);
+    limits
+}
+
+fn open(bytes: Bytes, format: ImageFormat, memory_bytes_max: u64) -> ImageResult<(impl ImageDecoder, Orientation)> {
     let mut reader = ImageReader::with_format(Cursor::new(bytes), format);
-    reader.limits(limits);
+    reader.limits(limits(memory_bytes_max));
     let mut decoder = reader.into_decoder()?;
     // The decoder of WebP would allocate for EXIF whatever the file claims.
     let orientation = (format == ImageFormat::Jpeg)
         .then(|| decoder.orientation().ok())
         .flatten();
     Ok((decoder, orientation.unwrap_or(Orientation::NoTransforms)))
-}
-
-/// A lossy frame of WebP has a size of its own, which the decoder compares with the picture's only after all the work.
-fn has_huge_frame(webp: &[u8]) -> bool {
-    let mut rest = webp.get(12..).unwrap_or_default();
-    while let Some((&[name @ .., a, b, c, d], data)) = rest.split_first_chunk::<8>() {
-        let side = |low, high| u32::from(u16::from_le_bytes([low, high]) & 0x3fff);
-        if let [_, _, _, 0x9d, 0x01, 0x2a, w0, w1, h0, h1, ..] = *data
-            && is_huge((side(w0, w1), side(h0, h1)))
-        {
-            return true;
-        }
-        // A frame of an animation has chunks inside, behind its place and time.
-        let bytes = if &name == b"ANMF" {
-            16
-        } else {
-            u32::from_le_bytes([a, b, c, d]) as usize
-        };
-        rest = data.get(bytes.saturating_add(bytes % 2)..).unwrap_or_default();
-    }
-    false
 }
 
 fn format_of(media_type: &str) -> Option<ImageFormat> {
@@ -227,6 +250,6 @@ fn fits(size: Size, frame: Size) -> bool {
     size.0 <= frame.0 && size.1 <= frame.1
 }
 
-fn is_huge((width, height): Size) -> bool {
-    u64::from(width) * u64::from(height) > PIXELS_MAX
+fn is_huge(size: Size) -> bool {
+    cost::pixels(size) > PIXELS_MAX
 }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use http::header::{self, HeaderValue};
+use http::header::{self, HeaderName, HeaderValue};
 use http::request::Parts;
 use http::{HeaderMap, Method};
 
@@ -15,12 +15,16 @@ use crate::operation::Rule;
 use crate::rate_limit::Verdict;
 use crate::{asking, headers, sign_in};
 
+const CREDENTIALS: [HeaderName; 2] = [header::AUTHORIZATION, X_USER];
+
 pub(super) struct Attended {
     pub(super) route: &'static str,
     pub(super) rule: Rule,
     method: Method,
     request_id: HeaderValue,
     caller: Option<HeaderValue>,
+    /// `Authorization` and `X-Quorate-User`.
+    credentials: [Option<HeaderValue>; 2],
     level: Option<&'static str>,
     pub(super) declared_bytes: Option<u64>,
     pub(super) expects_continue: bool,
@@ -46,6 +50,7 @@ impl Attended {
                 true => Some(HeaderValue::from_static("(token)")),
                 false => parts.headers.get(X_USER).cloned(),
             },
+            credentials: CREDENTIALS.map(|name| parts.headers.get(name).cloned()),
             level,
             declared_bytes: declared_bytes(&parts.headers),
             expects_continue: parts.headers.contains_key(header::EXPECT),
@@ -60,6 +65,12 @@ impl Attended {
             .to_str()
             .expect("a request id is visible ASCII")
             .to_owned()
+    }
+
+    /// The headers that say who asks.
+    pub(super) fn credentials(&self) -> HeaderMap {
+        let both = CREDENTIALS.into_iter().zip(self.credentials.clone());
+        both.filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
     /// The headers that every answer has, errors included.

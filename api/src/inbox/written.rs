@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate_client::wire;
 use quorate_state_machine::receipts::MemberReading;
 use quorate_state_machine::{News, NewsBody, Own, Position, Unread};
-use serde::Serialize;
 
+use crate::json::{self, Object};
 use crate::{shown, sse};
 
 #[derive(Debug, Clone, PartialEq)]
@@ -17,16 +16,6 @@ pub(crate) struct Written {
     pub(crate) position: Position,
     /// JSON.
     pub(crate) data: Bytes,
-}
-
-/// What comes with somebody's own way into a room.
-#[derive(Serialize)]
-struct Joined {
-    room: String,
-    rev: u64,
-    user: String,
-    role: wire::Role,
-    summary: wire::Summary,
 }
 
 impl Written {
@@ -63,15 +52,13 @@ pub(crate) fn written(news: News) -> Option<Written> {
     let (event, data) = match body {
         NewsBody::Room { room, change } => sse::told(&room, position.revision, change)?,
         NewsBody::Joined { user, summary } => {
-            let summary = shown::summary(*summary);
-            let joined = Joined {
-                room: summary.room.room.clone(),
-                rev,
-                user,
-                role: summary.role,
-                summary,
-            };
-            ("member", sse::json(&joined))
+            let joined = Object::default()
+                .field("room", &summary.room.room)
+                .field("rev", &rev)
+                .field("user", &user)
+                .field("role", &json::role(summary.role))
+                .object("summary", shown::summary(*summary));
+            ("member", joined.end())
         }
         NewsBody::Receipt { room, reading } => {
             let MemberReading { user, delivered, read } = reading;
@@ -104,7 +91,7 @@ pub(crate) fn written(news: News) -> Option<Written> {
             let block = serde_json::json!({ "user": user, "rev": rev, "blocked": blocked });
             ("blocked", sse::json(&block))
         }
-        NewsBody::Profile(user) => ("user", sse::json(&shown::user(Arc::unwrap_or_clone(user)))),
+        NewsBody::Profile(user) => ("user", shown::user(Arc::unwrap_or_clone(user)).end()),
         NewsBody::AllProfiles => ("user", sse::json(&serde_json::json!({ "all": true, "rev": rev }))),
         NewsBody::Own(Own::SessionEnded { session }) => {
             let ended = serde_json::json!({ "session": session.0, "ended": true, "rev": rev });

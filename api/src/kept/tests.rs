@@ -159,7 +159,7 @@ fn written(kept: &KeptMessages, state: &MemoryView, asked: &Asked<'_>) -> Result
 fn expected(state: &MemoryView, asked: &Asked<'_>) -> Result<String, Code> {
     let mut messages: Vec<Message> = Vec::new();
     asked.put_to(state, &mut messages)?;
-    let messages: Vec<_> = messages.into_iter().map(message::message).collect();
+    let messages: Vec<_> = messages.into_iter().map(message::on_the_wire).collect();
     Ok(serde_json::to_string(&messages).unwrap())
 }
 

@@ -5,7 +5,7 @@ use jiff::tz::TimeZone;
 use quorate_client::wire;
 use quorate_state_machine::push::QuietHours;
 
-use crate::problem::Problem;
+use crate::problem::{Problem, cut};
 
 pub(super) fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
     // Only during an upgrade can another node have known more zones.
@@ -26,10 +26,10 @@ pub(crate) fn parse(hours: wire::QuietHours) -> Result<QuietHours, Problem> {
     hours.check().map_err(Problem::refused)?;
     match TimeZone::get(&hours.time_zone) {
         Ok(_) => Ok(hours),
-        Err(_) => Err(Problem::bad_request(format!(
+        Err(_) => Err(Problem::bad_request(cut(format_args!(
             "quiet_hours: {:?} is not a time zone such as Europe/Berlin",
             hours.time_zone
-        ))),
+        )))),
     }
 }
 

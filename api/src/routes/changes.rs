@@ -13,8 +13,8 @@ use serde_json::json;
 
 use super::Table;
 use crate::bus::poll::{self, Poll};
-use crate::bus::written::Object;
 use crate::checks;
+use crate::json::Object;
 use crate::operation::{Operation, Parameter, WAIT_MS};
 use crate::params::number;
 use crate::problem::Problem;

@@ -14,12 +14,12 @@ use quorate_state_machine::{Code, Listed, Position};
 
 use super::{Table, changes, page_of, with_next_link};
 use crate::bus::poll;
-use crate::bus::written::Object;
 use crate::cursor::{self, List};
 use crate::header_names::IDEMPOTENCY_KEY;
+use crate::json::{Object, bodies};
 use crate::operation::Operation;
 use crate::params::Params;
-use crate::problem::Problem;
+use crate::problem::{Problem, cut};
 use crate::reply::{self, With};
 use crate::request::Call;
 
@@ -126,12 +126,12 @@ async fn list(call: Call) -> Result<Response, Problem> {
 }
 
 async fn put(call: Call) -> Result<Response, Problem> {
-    let body: wire::PutGroup = call.json_or_default()?;
+    let body: bodies::PutGroup = call.json_or_default()?;
     let intent = call.write_intent()?;
     let command = PutGroup {
         group: call.name("group")?,
         position: body.position.as_deref().map(changes::start).transpose()?,
-        wanted: changes::wanted(body.room, body.events)?,
+        wanted: changes::wanted(body.room, body.events.map(|events| events.0))?,
         visibility_ms: body.visibility_ms.unwrap_or(VISIBILITY_MS_DEFAULT),
         attempts_max: body.attempts_max.unwrap_or(ATTEMPTS_DEFAULT),
     };
@@ -165,12 +165,12 @@ async fn contents(call: &Call, items: Vec<Item>, named_at: Position) -> Result<V
 }
 
 fn parsed<T: std::str::FromStr>(field: &str, what: &str, texts: &[String]) -> Result<Vec<T>, Problem> {
-    within(
-        &format!("the number of {field}"),
-        texts.len(),
-        (0, DELIVERIES_MAX as usize),
-    )?;
-    let bad = |text| Problem::bad_request(format!("{field}: {text:?} is not {what}"));
+    if texts.len() > DELIVERIES_MAX as usize {
+        return Err(Problem::bad_request(format!(
+            "the number of {field} is 0 to {DELIVERIES_MAX}"
+        )));
+    }
+    let bad = |text| Problem::bad_request(cut(format_args!("{field}: {text:?} is not {what}")));
     texts.iter().map(|text| text.parse().map_err(|_| bad(text))).collect()
 }
 
@@ -221,8 +221,8 @@ pub(super) fn letters_page(params: &Params, list: List) -> Result<(Option<Positi
 }
 
 async fn requeue(call: Call) -> Result<Response, Problem> {
-    let wire::Requeue { positions } = call.json_or_default()?;
-    let positions = positions.map(|all| parsed("positions", "a position", &all));
+    let bodies::Requeue { positions } = call.json_or_default()?;
+    let positions = positions.map(|all| parsed("positions", "a position", &all.0));
     let (positions, intent) = (positions.transpose()?, call.write_intent()?);
     let queue = Queue::group(call.name("group")?);
     let committed = call.write(intent, Requeue { queue, positions }).await?;

@@ -7,12 +7,13 @@ use quorate_client::wire::schema::Name;
 use quorate_state_machine::{Candidate, Code, DeleteCandidate, Election, GetElection, Leader, PutCandidate, Topic};
 
 use super::Table;
+use crate::checks;
+use crate::json::{Object, bodies};
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::reply::{self, With};
 use crate::request::Call;
 use crate::watching::{self, Subject};
-use crate::{checks, json, sse};
 
 pub(super) fn routes(table: Table) -> Table {
     const CANDIDATE: &str = "/v1/elections/{election}/candidates/{id}";
@@ -68,8 +69,8 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 async fn put(call: Call) -> Result<Response, Problem> {
-    let wire::PutCandidate { ttl_ms, data } = call.json()?;
-    let data = data.as_ref().map(checks::candidate_data).transpose()?;
+    let bodies::PutCandidate { ttl_ms, data } = call.json()?;
+    let data = data.map(checks::candidate_data).transpose()?;
     let intent = call.write_intent()?;
     let command = PutCandidate {
         election: call.name("election")?,
@@ -78,7 +79,7 @@ async fn put(call: Call) -> Result<Response, Problem> {
         data,
     };
     let committed = call.write_checked(intent, command).await?;
-    Ok(answer(&call, committed.done.clone())?.with_commit(&committed))
+    Ok(answer(&call, committed.done.clone()).with_commit(&committed))
 }
 
 async fn delete(call: Call) -> Result<Response, Problem> {
@@ -93,7 +94,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let election = call.name("election")?;
     let read = call.read(intent, GetElection { election }).await?;
-    Ok(answer(&call, read.answer)?.with_position(read.position))
+    Ok(answer(&call, read.answer).with_position(read.position))
 }
 
 async fn stream(call: Call) -> Result<Response, Problem> {
@@ -103,32 +104,34 @@ async fn stream(call: Call) -> Result<Response, Problem> {
         topic: Topic::election(&election),
         question: GetElection { election },
         event: "election",
-        shown: |election: Election, now_ms| (election.rev.0, sse::json(&shown(election, now_ms))),
+        shown: |election: Election, now_ms| (election.rev.0, shown(election, now_ms).end()),
         absent: None,
     };
     watching::stream(&call, intent, subject).await
 }
 
-fn answer(call: &Call, election: Election) -> Result<Response, Problem> {
-    let election = shown(election, call.app.replica.status().elapsed_ms);
-    Ok(reply::json(StatusCode::OK, &election)?.with_etag(election.rev))
+fn answer(call: &Call, election: Election) -> Response {
+    let (rev, now_ms) = (election.rev.0, call.app.replica.status().elapsed_ms);
+    reply::object(StatusCode::OK, shown(election, now_ms)).with_etag(rev)
 }
 
-fn shown(election: Election, now_ms: u64) -> wire::Election {
-    let leader = |Leader { id, token, data }| wire::ElectionLeader {
-        id,
-        token: token.0,
-        data: json::value(data),
+/// A [`wire::Election`].
+fn shown(election: Election, now_ms: u64) -> Object {
+    let leader = |Leader { id, token, data }| {
+        Object::default()
+            .field("id", &id)
+            .field("token", &token.0)
+            .stored("data", data.as_deref())
     };
-    let candidate = |Candidate { id, ttl, data }| wire::Candidate {
-        id,
-        expires_in_ms: ttl.left_ms(now_ms),
-        data: json::value(data),
+    let candidate = |Candidate { id, ttl, data }| {
+        Object::default()
+            .field("id", &id)
+            .field("expires_in_ms", &ttl.left_ms(now_ms))
+            .stored("data", data.as_deref())
     };
-    wire::Election {
-        election: election.election,
-        rev: election.rev.0,
-        leader: election.leader.map(leader),
-        candidates: election.candidates.into_iter().map(candidate).collect(),
-    }
+    Object::default()
+        .field("election", &election.election)
+        .field("rev", &election.rev.0)
+        .object("leader", election.leader.map(leader))
+        .list("candidates", election.candidates.into_iter().map(candidate))
 }

@@ -15,6 +15,7 @@ use super::consumers::{letters_page, progress};
 use super::{Table, changes, page_of, with_next_link};
 use crate::bus::signature::shown_secret;
 use crate::cursor::{self, List};
+use crate::json::bodies;
 use crate::operation::{Operation, Parameter};
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -93,7 +94,8 @@ async fn list(call: Call) -> Result<Response, Problem> {
 }
 
 async fn put(call: Call) -> Result<Response, Problem> {
-    let wire::PutHook { url, room, events } = call.json()?;
+    let bodies::PutHook { url, room, events } = call.json()?;
+    let events = events.map(|events| events.0);
     let bad = |why: String| Problem::bad_request(format!("url: {why}"));
     // The parser of URLs would drop some of these without a word.
     if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {

@@ -18,6 +18,7 @@ use crate::header_names::{LAST_EVENT_ID, X_LEVEL};
 use crate::inbox::subscription::Start;
 use crate::inbox::written::Written;
 use crate::inbox::{Reader, problem, recent, run};
+use crate::json::Object;
 use crate::operation::{Operation, Parameter, WAIT_MS};
 use crate::params::{Params, number};
 use crate::places::Class;
@@ -113,13 +114,10 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
         checks::name("room", room)?;
         let room = room.to_owned();
         let read = call.read(intent, GetSummary { room }).await?;
-        let overview = wire::Overview {
-            position: read.position.to_string(),
-            rooms: vec![shown::summary(read.answer)],
-            invitations: Vec::new(),
-            next_cursor: None,
-        };
-        return Ok(reply::json(StatusCode::OK, &overview)?.with_position(read.position));
+        let overview = Object::default()
+            .field("position", &read.position.to_string())
+            .list("rooms", std::iter::once(shown::summary(read.answer)));
+        return Ok(reply::object(StatusCode::OK, overview).with_position(read.position));
     }
 
     let is_first = place.is_none();
@@ -149,19 +147,15 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     };
     let rooms = found.into_iter().map(|(_, room)| room).collect();
     let read = call.read(intent, GetSummaries { rooms }).await?;
-    let overview = wire::Overview {
-        position: position.to_string(),
-        rooms: read.answer.into_iter().map(shown::summary).collect(),
-        invitations: invitations.into_iter().map(shown_invitation).collect(),
-        next_cursor: next.map(|next| next.write()),
-    };
-    let response = reply::json(StatusCode::OK, &overview)?.with_position(read.position);
-    Ok(super::with_next_link(
-        response,
-        &call,
-        &params,
-        overview.next_cursor.as_deref(),
-    ))
+    let invitations: Vec<_> = invitations.into_iter().map(shown_invitation).collect();
+    let next_cursor = next.map(|next| next.write());
+    let overview = Object::default()
+        .field("position", &position.to_string())
+        .list("rooms", read.answer.into_iter().map(shown::summary))
+        .optional("invitations", Some(invitations).filter(|all| !all.is_empty()))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, overview).with_position(read.position);
+    Ok(super::with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 /// Who asks, and where he is.

@@ -17,9 +17,10 @@ use super::{Table, page_of, with_next_link};
 use crate::asking::{Committed, header, latest};
 use crate::cursor::{self, List};
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
+use crate::json::{Object, bodies};
 use crate::operation::{Operation, Parameter};
 use crate::params::{Params, number};
-use crate::problem::{HeldBy, Kind, Problem};
+use crate::problem::{Kind, Problem};
 use crate::replica::{Level, ReadOptions};
 use crate::reply::{self, With};
 use crate::request::{Call, WriteIntent};
@@ -95,7 +96,7 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
-    let wire::AcquireLock {
+    let bodies::AcquireLock {
         owner,
         ttl_ms,
         wait_ms,
@@ -103,7 +104,7 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
         data,
     } = call.json()?;
     let wait_ms = wait_ms.unwrap_or(0);
-    let data = data.as_ref().map(checks::lock_data).transpose()?;
+    let data = data.map(checks::lock_data).transpose()?;
     fields::lock_owner(&owner)
         .and_then(|()| fields::lock_ttl_ms(ttl_ms))
         .and_then(|()| fields::lock_wait_ms(wait_ms))
@@ -269,10 +270,7 @@ async fn with_held_by(call: &Call, lock: &str, problem: Problem, deadline: Insta
         .await
         .map(|read| read.map(|read| read.answer))
     {
-        Ok(Ok(Ok(lock))) => {
-            let wire::LockStatus { holders, queue, .. } = shown::lock(lock, call.app.replica.status().elapsed_ms);
-            problem.with_held_by(HeldBy { holders, queue })
-        }
+        Ok(Ok(Ok(lock))) => problem.with_held_by(shown::held_by(&lock, call.app.replica.status().elapsed_ms)),
         _ => problem,
     }
 }
@@ -344,9 +342,9 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&params)?;
     let lock = call.name("lock")?;
     let read = call.read(intent, GetFullLock { lock }).await?;
-    let lock = shown::lock(read.answer, call.app.replica.status().elapsed_ms);
-    Ok(reply::json(StatusCode::OK, &lock)?
-        .with_etag(lock.rev)
+    let (rev, now_ms) = (read.answer.lock.rev.0, call.app.replica.status().elapsed_ms);
+    Ok(reply::object(StatusCode::OK, shown::lock(read.answer, now_ms))
+        .with_etag(rev)
         .with_position(read.position))
 }
 
@@ -357,12 +355,12 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let read = call.read(intent, ListFullLocks { after, limit }).await?;
     let Listed { items, next } = read.answer;
     let now_ms = call.app.replica.status().elapsed_ms;
-    let list = wire::LockStatusList {
-        locks: items.into_iter().map(|lock| shown::lock(lock, now_ms)).collect(),
-        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
-    };
-    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+    let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    let list = Object::default()
+        .list("locks", items.into_iter().map(|lock| shown::lock(lock, now_ms)))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 async fn stream(call: Call) -> Result<Response, Problem> {
@@ -373,10 +371,7 @@ async fn stream(call: Call) -> Result<Response, Problem> {
         absent: Some(sse::json(&shown::unknown_lock(&lock))),
         question: GetFullLock { lock },
         event: "lock",
-        shown: |lock, now_ms| {
-            let lock = shown::lock(lock, now_ms);
-            (lock.rev, sse::json(&lock))
-        },
+        shown: |lock, now_ms| (lock.lock.rev.0, shown::lock(lock, now_ms).end()),
     };
     watching::stream(&call, intent, subject).await
 }

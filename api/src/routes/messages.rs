@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{Table, reactions, threads};
 use crate::headers;
-use crate::json::Batch;
+use crate::json::bodies::BatchPost;
 use crate::message::{Extra, PageBody};
 use crate::operation::{LIMIT, Operation, Parameter, seq};
 use crate::params::Params;
@@ -75,13 +75,12 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 pub(super) async fn send(call: Call) -> Result<Response, Problem> {
-    let outgoing = Outgoing::one(call.json()?)?;
+    let outgoing = Outgoing::one(call.json::<BatchPost>()?)?;
     send_all(&call, outgoing).await
 }
 
 pub(super) async fn send_batch(call: Call) -> Result<Response, Problem> {
-    let Batch { messages } = call.json()?;
-    let outgoing = Outgoing::batch(messages)?;
+    let outgoing = Outgoing::batch(call.json()?)?;
     send_all(&call, outgoing).await
 }
 

@@ -14,6 +14,7 @@ use quorate_state_machine::{
 
 use super::{Table, page_of, with_next_link};
 use crate::cursor::{self, List};
+use crate::json::Object;
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -274,21 +275,22 @@ pub(super) async fn reports(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListReports { after, limit }).await?;
     let Listed { items, next } = read.answer;
-    let shown = |report: Report| wire::Report {
-        report: report.report.0,
-        room: report.room,
-        seq: report.seq.0,
-        by: report.by,
-        reason: report.reason,
-        at: format_ms(report.at_ms),
-        message: report.message.map(message::message),
+    let shown = |report: Report| {
+        Object::default()
+            .field("report", &report.report.0)
+            .field("room", &report.room)
+            .field("seq", &report.seq.0)
+            .field("by", &report.by)
+            .field("reason", &report.reason)
+            .field("at", &format_ms(report.at_ms))
+            .object("message", report.message.map(message::message))
     };
-    let list = wire::ReportList {
-        reports: items.into_iter().map(shown).collect(),
-        next_cursor: next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string())),
-    };
-    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+    let next_cursor = next.map(|Revision(last)| cursor::encode(REPORTS, &last.to_string()));
+    let list = Object::default()
+        .list("reports", items.into_iter().map(shown))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 pub(super) async fn close_report(call: Call) -> Result<Response, Problem> {

@@ -9,6 +9,8 @@ use quorate_state_machine::push::{
 use quorate_state_machine::{Code, GetPosition};
 
 use super::Table;
+use crate::json::bodies;
+use crate::json::free::LastWins;
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::push::{Trouble, quiet, web_push};
@@ -100,10 +102,10 @@ async fn list(call: Call) -> Result<Response, Problem> {
 }
 
 async fn put(call: Call) -> Result<Response, Problem> {
-    let body: wire::PushTarget = call.json()?;
+    let body: bodies::PushTarget = call.json()?;
     let (field, url, keys) = match (body.url, body.web_push) {
         (Some(url), None) => ("url", url, None),
-        (None, Some(push)) => ("endpoint", push.endpoint, Some(web_push::parse_keys(&push.keys)?)),
+        (None, Some(LastWins(push))) => ("endpoint", push.endpoint, Some(web_push::parse_keys(&push.keys.0)?)),
         _ => return Err(Problem::bad_request("give either url or web_push")),
     };
     let bad = |why: String| Problem::bad_request(format!("{field}: {why}"));
@@ -143,14 +145,14 @@ async fn settings(call: Call) -> Result<Response, Problem> {
 }
 
 async fn put_settings(call: Call) -> Result<Response, Problem> {
-    let settings: wire::NotificationSettings = call.json()?;
+    let settings: bodies::NotificationSettings = call.json()?;
     let wishes = Wishes {
         level: match settings.level {
             NotificationLevel::All => Notify::All,
             NotificationLevel::Mentions => Notify::Mentions,
             NotificationLevel::Nothing => Notify::Nothing,
         },
-        quiet_hours: settings.quiet_hours.map(quiet::parse).transpose()?,
+        quiet_hours: settings.quiet_hours.map(|hours| quiet::parse(hours.0)).transpose()?,
     };
     let committed = call.write(call.write_intent()?, PutNotifications { wishes }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))

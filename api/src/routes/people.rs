@@ -66,15 +66,15 @@ pub(super) async fn direct(call: Call) -> Result<Response, Problem> {
     let user = call.name("user")?;
     let committed = call.write(intent, OpenDirect { user }).await?;
     let DirectRoom { room, created } = committed.done.clone();
-    let room = shown::room(room);
+    let rev = room.rev.0;
     let response = match created {
         true => {
             let location = format!("/v1/rooms/{}", crate::percent::encode(&room.room));
-            reply::json(StatusCode::CREATED, &room)?.with_location(&location)
+            reply::object(StatusCode::CREATED, shown::room(room)).with_location(&location)
         }
-        false => reply::json(StatusCode::OK, &room)?,
+        false => reply::object(StatusCode::OK, shown::room(room)),
     };
-    Ok(response.with_etag(room.rev).with_commit(&committed))
+    Ok(response.with_etag(rev).with_commit(&committed))
 }
 
 pub(super) async fn block(call: Call) -> Result<Response, Problem> {

@@ -6,6 +6,7 @@ use quorate_client::wire;
 use quorate_state_machine::{Code, ListPins, PinMessage, Pinned};
 
 use super::Table;
+use crate::json::Object;
 use crate::message;
 use crate::operation::Operation;
 use crate::problem::Problem;
@@ -63,13 +64,12 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let room = call.name("room")?;
     let read = call.read(intent, ListPins { room }).await?;
-    let shown = |Pinned { message, by, at_ms }| wire::Pin {
-        message: message::message(message),
-        pinned_by: by,
-        pinned_at: format_ms(at_ms),
+    let shown = |Pinned { message, by, at_ms }| {
+        Object::default()
+            .object("message", message::message(message))
+            .field("pinned_by", &by)
+            .field("pinned_at", &format_ms(at_ms))
     };
-    let list = wire::PinList {
-        pins: read.answer.into_iter().map(shown).collect(),
-    };
-    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+    let list = Object::default().list("pins", read.answer.into_iter().map(shown));
+    Ok(reply::object(StatusCode::OK, list).with_position(read.position))
 }

@@ -8,6 +8,7 @@ use quorate_state_machine::{Code, GetStatus, GetUnread, ListReceipts, Listed, Pu
 
 use super::{Table, page_of, with_next_link};
 use crate::cursor::{self, List};
+use crate::json::bodies;
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -80,9 +81,9 @@ pub(super) async fn put_one(call: Call) -> Result<Response, Problem> {
 }
 
 pub(super) async fn put(call: Call) -> Result<Response, Problem> {
-    let wire::Receipts { rooms } = call.json()?;
+    let bodies::Receipts { rooms } = call.json()?;
     let receipts = PutReceipts {
-        rooms: rooms.into_iter().map(|(room, body)| receipt(room, body)).collect(),
+        rooms: rooms.0.into_iter().map(|(room, body)| receipt(room, body)).collect(),
         where_possible: true,
     };
     commit(&call, receipts).await

@@ -10,6 +10,7 @@ use serde_json::json;
 
 use super::{Table, with_next_link};
 use crate::cursor::{self, List};
+use crate::json::{Object, bodies};
 use crate::operation::{CURSOR, Need, Operation, Parameter};
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -76,8 +77,8 @@ fn path(call: &Call) -> Result<(String, String), Problem> {
 }
 
 async fn put(call: Call) -> Result<Response, Problem> {
-    let wire::PutRecord { value, ttl_ms } = call.json()?;
-    let value = checks::record_value(&value)?;
+    let bodies::PutRecord { value, ttl_ms } = call.json()?;
+    let value = checks::record_value(value)?;
     let intent = call.write_intent()?;
     let (collection, key) = path(&call)?;
     let command = PutRecord {
@@ -88,8 +89,8 @@ async fn put(call: Call) -> Result<Response, Problem> {
     };
     let committed = call.write_checked(intent, command).await?;
     let record = shown(committed.done.clone(), call.app.replica.status().elapsed_ms);
-    Ok(reply::json(StatusCode::OK, &record)?
-        .with_etag(record.rev)
+    Ok(reply::object(StatusCode::OK, record)
+        .with_etag(committed.done.rev.0)
         .with_commit(&committed))
 }
 
@@ -101,10 +102,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
     // With a ttl, what is shown changes under the same revision.
     let response = match read.answer.ttl.is_none() && headers::has_revision(&call.parts.headers, rev) {
         true => reply::unchanged(),
-        false => reply::json(
-            StatusCode::OK,
-            &shown(read.answer, call.app.replica.status().elapsed_ms),
-        )?,
+        false => reply::object(StatusCode::OK, shown(read.answer, call.app.replica.status().elapsed_ms)),
     };
     Ok(response.with_etag(rev).with_position(read.position))
 }
@@ -129,21 +127,20 @@ async fn list(call: Call) -> Result<Response, Problem> {
     let read = call.read(call.read_intent(&params)?, asked).await?;
     let Listed { items, next } = read.answer;
     let now_ms = call.app.replica.status().elapsed_ms;
-    let list = wire::RecordList {
-        records: items.into_iter().map(|record| shown(record, now_ms)).collect(),
-        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
-    };
-    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+    let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    let list = Object::default()
+        .list("records", items.into_iter().map(|record| shown(record, now_ms)))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
-fn shown(record: Record, now_ms: u64) -> wire::Record {
-    wire::Record {
-        collection: record.collection,
-        key: record.key,
-        // It was checked before it was stored.
-        value: serde_json::from_str(&record.value).unwrap_or_default(),
-        rev: record.rev.0,
-        expires_in_ms: record.ttl.map(|ttl| ttl.left_ms(now_ms)),
-    }
+/// A [`wire::Record`].
+fn shown(record: Record, now_ms: u64) -> Object {
+    Object::default()
+        .field("collection", &record.collection)
+        .field("key", &record.key)
+        .written("value", record.value.as_bytes())
+        .field("rev", &record.rev.0)
+        .optional("expires_in_ms", record.ttl.map(|ttl| ttl.left_ms(now_ms)))
 }

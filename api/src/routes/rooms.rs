@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::{Table, page_of, with_next_link};
 use crate::cursor::{self, List};
-use crate::json::{RetentionPatch, RoomPatch, patch as field};
+use crate::json::{Object, RetentionPatch, RoomPatch, bodies, patch as field};
 use crate::operation::{Operation, Parameter};
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -78,15 +78,15 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 pub(super) async fn create(call: Call) -> Result<Response, Problem> {
-    let wire::NewRoom {
+    let bodies::NewRoom {
         room,
         kind,
         title,
         members,
         attributes,
     } = call.json()?;
-    checks::new_room_members(&members)?;
-    let attributes = attributes.as_ref().map(checks::attributes).transpose()?;
+    checks::new_room_members(&members.0)?;
+    let attributes = attributes.map(checks::attributes).transpose()?;
     let intent = call.write_intent()?;
     checks::name("room", &room)?;
     checks::optional(title.as_deref(), fields::title)?;
@@ -98,14 +98,12 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         room,
         kind: room_kind(kind),
         title,
-        members,
+        members: members.0,
         attributes,
     };
     let committed = call.write(intent, command).await?;
-    let room = shown::room(committed.done.clone());
-    let response = reply::json(StatusCode::CREATED, &room)?;
-    Ok(response
-        .with_etag(room.rev)
+    Ok(reply::object(StatusCode::CREATED, shown::room(committed.done.clone()))
+        .with_etag(committed.done.rev.0)
         .with_location(&location)
         .with_commit(&committed))
 }
@@ -126,12 +124,12 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
         false => call.read(intent, ListRooms { all, after, limit }).await?,
     };
     let Listed { items, next } = read.answer;
-    let list = wire::RoomList {
-        rooms: items.into_iter().map(shown::room).collect(),
-        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
-    };
-    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+    let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    let list = Object::default()
+        .list("rooms", items.into_iter().map(shown::room))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
@@ -139,13 +137,13 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&params)?;
     let room = call.name("room")?;
     let read = call.read(intent, GetRoom { room }).await?;
-    let room = shown::room(read.answer);
-    let response = if headers::has_revision(&call.parts.headers, room.rev) {
+    let rev = read.answer.rev.0;
+    let response = if headers::has_revision(&call.parts.headers, rev) {
         reply::unchanged()
     } else {
-        reply::json(StatusCode::OK, &room)?
+        reply::object(StatusCode::OK, shown::room(read.answer))
     };
-    Ok(response.with_etag(room.rev).with_position(read.position))
+    Ok(response.with_etag(rev).with_position(read.position))
 }
 
 pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
@@ -160,7 +158,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         retention::check(retention).map_err(Problem::refused)?;
     }
     let attributes = match field(attributes) {
-        Patch::Set(attributes) => Patch::Set(checks::attributes(&attributes)?),
+        Patch::Set(attributes) => Patch::Set(checks::attributes(attributes)?),
         Patch::Remove => Patch::Remove,
         Patch::Keep => Patch::Keep,
     };
@@ -180,9 +178,8 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
             },
         )
         .await?;
-    let room = shown::room(committed.done.clone());
-    Ok(reply::json(StatusCode::OK, &room)?
-        .with_etag(room.rev)
+    Ok(reply::object(StatusCode::OK, shown::room(committed.done.clone()))
+        .with_etag(committed.done.rev.0)
         .with_commit(&committed))
 }
 

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use super::{Table, page_of, with_next_link};
 use crate::cursor::{self, List};
+use crate::json::Object;
 use crate::operation::{Operation, Parameter};
 use crate::params::Params;
 use crate::problem::{Kind, Problem};
@@ -102,13 +103,14 @@ async fn search(call: Call) -> Result<Response, Problem> {
 
     // A cursor only names a message that is shown: another one would tell what a redacted message has said.
     let more = more || ranks.len() == limit + SPARE;
-    let page = wire::SearchPage {
-        next_cursor: hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place])),
-        complete: complete && !(more && hits.is_empty()),
-        results: hits.into_iter().map(shown).collect(),
-    };
-    let response = reply::json(StatusCode::OK, &page)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, page.next_cursor.as_deref()))
+    let next_cursor = hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place]));
+    let complete = complete && !(more && hits.is_empty());
+    let page = Object::default()
+        .list("results", hits.into_iter().map(shown))
+        .field("complete", &complete)
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, page).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 fn wanted_of(params: &Params) -> Result<Wanted, Problem> {
@@ -157,11 +159,11 @@ fn rank_of(cursor: &str, order: Order) -> Result<Rank, Problem> {
     }
 }
 
-fn shown(hit: Hit<Vec<Part>>) -> wire::SearchResult {
+/// A [`wire::SearchResult`].
+fn shown(hit: Hit<Vec<Part>>) -> Object {
     let part = |Part { text, is_match }| wire::ExcerptPart { text, is_match };
-    wire::SearchResult {
-        room: hit.message.room.clone(),
-        message: message::message(hit.message),
-        excerpt: hit.found.into_iter().map(part).collect(),
-    }
+    Object::default()
+        .field("room", &hit.message.room)
+        .object("message", message::message(hit.message))
+        .field("excerpt", &hit.found.into_iter().map(part).collect::<Vec<_>>())
 }

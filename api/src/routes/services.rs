@@ -13,14 +13,15 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::{Table, page_of, with_next_link};
+use crate::checks;
 use crate::cursor::{self, List};
+use crate::json::{Object, bodies};
 use crate::operation::{Operation, Parameter, WAIT_MS};
 use crate::problem::{Kind, Problem};
 use crate::replica::Level;
 use crate::reply::{self, With};
 use crate::request::Call;
 use crate::watching::{Watch, Woken};
-use crate::{checks, json};
 
 const LIST: List = List('e');
 const HEALTHY: Parameter = Parameter::optional(
@@ -84,8 +85,8 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 async fn put(call: Call) -> Result<Response, Problem> {
-    let said: wire::PutInstance = call.json()?;
-    let attributes = said.attributes.as_ref().map(checks::attributes).transpose()?;
+    let said: bodies::PutInstance = call.json()?;
+    let attributes = said.attributes.map(checks::attributes).transpose()?;
     let intent = call.write_intent()?;
     let command = PutInstance {
         service: call.name("service")?,
@@ -100,9 +101,8 @@ async fn put(call: Call) -> Result<Response, Problem> {
         attributes,
     };
     let committed = call.write_checked(intent, command).await?;
-    let instance = shown(committed.done.clone());
-    Ok(reply::json(StatusCode::OK, &instance)?
-        .with_etag(instance.rev)
+    Ok(reply::object(StatusCode::OK, shown(committed.done.clone()))
+        .with_etag(committed.done.rev.0)
         .with_commit(&committed))
 }
 
@@ -145,12 +145,11 @@ async fn get(call: Call) -> Result<Response, Problem> {
             }
         }
     }
-    let service = wire::Service {
-        service: read.answer.service,
-        position: read.position.to_string(),
-        instances: read.answer.instances.into_iter().map(shown).collect(),
-    };
-    Ok(reply::json(StatusCode::OK, &service)?.with_position(read.position))
+    let service = Object::default()
+        .field("service", &read.answer.service)
+        .field("position", &read.position.to_string())
+        .list("instances", read.answer.instances.into_iter().map(shown));
+    Ok(reply::object(StatusCode::OK, service).with_position(read.position))
 }
 
 async fn list(call: Call) -> Result<Response, Problem> {
@@ -173,16 +172,17 @@ async fn list(call: Call) -> Result<Response, Problem> {
     Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
 }
 
-fn shown(instance: Instance) -> wire::Instance {
-    wire::Instance {
-        instance: instance.instance,
-        address: instance.address,
-        health: match instance.health {
-            Health::Passing => wire::InstanceHealth::Passing,
-            Health::Warning => wire::InstanceHealth::Warning,
-            Health::Critical => wire::InstanceHealth::Critical,
-        },
-        attributes: json::attributes(instance.attributes),
-        rev: instance.rev.0,
-    }
+/// A [`wire::Instance`].
+fn shown(instance: Instance) -> Object {
+    let health = match instance.health {
+        Health::Passing => wire::InstanceHealth::Passing,
+        Health::Warning => wire::InstanceHealth::Warning,
+        Health::Critical => wire::InstanceHealth::Critical,
+    };
+    Object::default()
+        .field("instance", &instance.instance)
+        .field("address", &instance.address)
+        .field("health", &health)
+        .stored("attributes", instance.attributes.as_deref())
+        .field("rev", &instance.rev.0)
 }

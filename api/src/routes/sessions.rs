@@ -5,6 +5,7 @@ use http::{HeaderValue, StatusCode, header};
 use quorate_client::wire;
 use quorate_state_machine::apply::SessionCreated;
 use quorate_state_machine::audit::{About, Deed};
+use quorate_state_machine::limits::NAME_BYTES_MAX;
 use quorate_state_machine::{
     Code, CreateSession, EndOneSession, EndSession, GetPasswordHash, ListSessions, Me, Revision, Session, WhoAmI,
     fields,
@@ -143,7 +144,8 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         wire::SignIn::Jwt(session) => return identities::sign_in(&call, session).await,
     };
     // A keyboard may write é as two characters; names are kept in NFC.
-    let user: String = user.nfc().collect();
+    // NFC does not bring more characters than these down to the length of a name.
+    let user: String = user.chars().take(4 * NAME_BYTES_MAX).nfc().collect();
     let sign_in = call.sign_in()?;
     checks::name("user", &user)?;
     checks::password(&password)?;

@@ -43,11 +43,8 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
     check_origin(&call.parts.headers)?;
     let caller = intent.authenticated(&call).await?.caller()?;
     let place = call.app.places.take(Class::Socket)?;
-    let rate_key = match call.app.user_rate {
-        // From now on this node knows the session, if it is one.
-        Some(_) => known::rate_key(&call.app, &call.parts.headers).await,
-        None => None,
-    };
+    // From now on this node knows the session, if it is one.
+    let rate_key = known::rate_key(&call.app, &call.parts.headers).await;
     if call.parts.method != Method::GET {
         // axum answers HEAD like GET; but this GET is more than its answer.
         return Err(Problem::bad_request("a WebSocket is opened with GET"));

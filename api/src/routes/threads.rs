@@ -8,6 +8,7 @@ use quorate_state_machine::{Code, Fatal, GetThread, ListThreads, Listed, ReadThr
 
 use super::{Table, page_of, with_next_link};
 use crate::cursor::{self, List};
+use crate::json::Object;
 use crate::message;
 use crate::operation::Operation;
 use crate::problem::Problem;
@@ -54,12 +55,12 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let room = call.name("room")?;
     let read = call.read(intent, ListThreads { room, after, limit }).await?;
     let Listed { items, next } = read.answer;
-    let list = wire::ThreadList {
-        threads: items.into_iter().map(shown).collect(),
-        next_cursor: next.map(|Seq(last)| cursor::encode(LIST, &last.to_string())),
-    };
-    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+    let next_cursor = next.map(|Seq(last)| cursor::encode(LIST, &last.to_string()));
+    let list = Object::default()
+        .list("threads", items.into_iter().map(shown))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
@@ -76,13 +77,12 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     };
     let read = call.read(intent, asked).await?;
     let ThreadPage { thread, answers } = read.answer;
-    let page = wire::ThreadPage {
-        thread: shown(thread),
-        messages: answers.items.into_iter().map(message::message).collect(),
-        next_cursor: answers.next.map(|Seq(last)| cursor::encode(ANSWERS, &last.to_string())),
-    };
-    let response = reply::json(StatusCode::OK, &page)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, page.next_cursor.as_deref()))
+    let next_cursor = answers.next.map(|Seq(last)| cursor::encode(ANSWERS, &last.to_string()));
+    let page = shown(thread)
+        .list("messages", answers.items.into_iter().map(message::message))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, page).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 pub(super) async fn read(call: Call) -> Result<Response, Problem> {
@@ -94,14 +94,14 @@ pub(super) async fn read(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-fn shown(thread: Thread) -> wire::Thread {
-    wire::Thread {
-        message: message::message(thread.message),
-        replies: thread.replies,
-        last_seq: thread.last_seq.0,
-        read: thread.read.0,
-        unread: thread.unread,
-    }
+/// A [`wire::Thread`].
+fn shown(thread: Thread) -> Object {
+    Object::default()
+        .object("message", message::message(thread.message))
+        .field("replies", &thread.replies)
+        .field("last_seq", &thread.last_seq.0)
+        .field("read", &thread.read.0)
+        .field("unread", &thread.unread)
 }
 
 /// The fields of a message on a page `with=replies`.

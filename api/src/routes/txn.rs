@@ -12,13 +12,13 @@ use quorate_state_machine::{Code, Command, Revision, Transact, Transacted};
 
 use super::Table;
 use crate::asking::Committed;
-use crate::budget::Share;
+use crate::json::bodies::{Operations, Txn};
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::reply::{self, With};
 use crate::request::{Call, name_in_path, seq_in_path, text_in_path};
 use crate::step::{self, Paused, Route};
-use crate::{answer, front};
+use crate::{answer, front, known};
 
 pub(super) fn routes(mut table: Table) -> Table {
     let steps: Arc<[Route]> = std::mem::take(&mut table.steps).into();
@@ -47,9 +47,9 @@ pub(super) fn routes(mut table: Table) -> Table {
 }
 
 async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem> {
-    let txn: wire::Txn = call.json()?;
-    let operations = txn.then.len().max(txn.otherwise.len());
-    if txn.conditions.len() > CONDITIONS_MAX || operations > OPERATIONS_MAX {
+    let txn: Txn = call.json()?;
+    let operations = txn.then.0.len().max(txn.otherwise.0.len());
+    if txn.conditions.0.len() > CONDITIONS_MAX || operations > OPERATIONS_MAX {
         return Err(Problem::bad_request(format!(
             "a transaction has at most {CONDITIONS_MAX} conditions, and {OPERATIONS_MAX} operations in each branch"
         )));
@@ -59,15 +59,15 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
     let rate = front::check_rate_of_more(&call.app, &call.parts, operations.saturating_sub(1) as u32).await?;
     let (then, then_paused) = begin(&routes, &call, true, txn.then).await?;
     let (otherwise, otherwise_paused) = begin(&routes, &call, false, txn.otherwise).await?;
-    let conditions = txn.conditions.iter().enumerate();
+    let conditions = txn.conditions.0.iter().enumerate();
     let conditions =
-        conditions.map(|(index, one)| condition(one).map_err(|wrong| wrong.about(&format!("if[{index}]"))));
+        conditions.map(|(index, one)| condition(&one.0).map_err(|wrong| wrong.about(&format!("if[{index}]"))));
     let conditions = conditions.collect::<Result<_, _>>()?;
 
     // Once it is applied, its answer cannot be refused any more.
-    let mut share = Share::default();
     let answer_bytes = call.body.len() + answer_bytes(&then).max(answer_bytes(&otherwise));
-    call.app.answers.take(&mut share, answer_bytes)?;
+    let mut share = known::share_for(&call.app, &call.parts.headers, answer_bytes).await;
+    call.app.answers.grow(&mut share, answer_bytes)?;
     let command = Transact {
         conditions,
         then,
@@ -95,11 +95,11 @@ async fn begin(
     routes: &[Route],
     call: &Call,
     is_then: bool,
-    operations: Vec<wire::TxnOperation>,
+    operations: Operations,
 ) -> Result<(Vec<Command>, Vec<Paused>), Problem> {
     let mut branch = (Vec::new(), Vec::new());
-    for (index, operation) in operations.iter().enumerate() {
-        let begun = step::begin(routes, call, operation).await;
+    for (index, operation) in operations.0.into_iter().enumerate() {
+        let begun = step::begin(routes, call, operation.0).await;
         branch.extend([begun.map_err(|wrong| wrong.about(&operation_name(is_then, index)))?]);
     }
     Ok(branch)
@@ -114,7 +114,8 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
     if condition.path.contains(['?', '#']) {
         return Err(Problem::bad_request("the path of a condition has no query"));
     }
-    let subject = match *condition.path.split('/').collect::<Vec<_>>() {
+    // One more than the longest path has.
+    let subject = match *condition.path.splitn(7, '/').collect::<Vec<_>>() {
         ["", "v1", "records", collection, key] => Subject::Record {
             collection: name_in_path("collection", collection)?,
             key: text_in_path("key", key)?,

@@ -7,11 +7,12 @@ use quorate_state_machine::user_data::{Data, DataKey, check_value};
 use quorate_state_machine::{Code, GetData, ListData, PutData};
 
 use super::Table;
-use crate::headers;
+use crate::json::{Object, bodies};
 use crate::operation::Operation;
 use crate::problem::Problem;
 use crate::reply::{self, With};
 use crate::request::Call;
+use crate::{checks, headers};
 
 pub(super) fn routes(table: Table) -> Table {
     const ONE: &str = "/v1/me/data/{name}";
@@ -66,15 +67,15 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let response = if headers::has_revision(&call.parts.headers, rev.0) {
         reply::unchanged()
     } else {
-        let value = serde_json::from_str(&value).map_err(|error| Problem::internal(error.to_string(), false))?;
-        reply::json(StatusCode::OK, &wire::Data { key, value, rev: rev.0 })?
+        let data = Object::default().field("key", &key).written("value", value.as_bytes());
+        reply::object(StatusCode::OK, data.field("rev", &rev.0))
     };
     Ok(response.with_etag(rev.0).with_position(read.position))
 }
 
 pub(super) async fn put(call: Call) -> Result<Response, Problem> {
-    let wire::NewData { value } = call.json()?;
-    let value = value.to_string();
+    let bodies::NewData { value } = call.json()?;
+    let value = checks::user_value(value)?;
     check_value(&value).map_err(Problem::refused)?;
     set(call, Some(value)).await
 }

@@ -1,5 +1,6 @@
 //! Users.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use axum::response::Response;
@@ -14,10 +15,12 @@ use quorate_state_machine::{
     Code, CreateUser, DeleteUser, FindUsers, GetUser, ListUsers, Listed, UpdateUser, UserId, UserRole, fields,
 };
 use serde_json::json;
+use serde_json::value::RawValue;
 
 use super::{Table, page_of, with_next_link};
 use crate::cursor::{self, List};
-use crate::json::{UserPatch, patch as field};
+use crate::json::free::LastWins;
+use crate::json::{Object, UserPatch, bodies, patch as field};
 use crate::operation::{Operation, Parameter};
 use crate::params::{Params, number};
 use crate::problem::Problem;
@@ -84,14 +87,14 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
 }
 
 pub(super) async fn create(call: Call) -> Result<Response, Problem> {
-    let wire::NewUser {
+    let bodies::NewUser {
         user,
         display_name,
         email,
         password,
         attributes,
     } = call.json()?;
-    let attributes = attributes.as_ref().map(checks::attributes).transpose()?;
+    let attributes = attributes.map(checks::attributes).transpose()?;
     let intent = call.write_intent()?;
     checks::name("user", &user)?;
     checks::optional(display_name.as_deref(), fields::display_name)?;
@@ -122,10 +125,8 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
         attributes,
     };
     let committed = call.write(intent, command).await?;
-    let user = shown::user(committed.done.clone());
-    let response = reply::json(StatusCode::CREATED, &user)?;
-    Ok(response
-        .with_etag(user.rev)
+    Ok(reply::object(StatusCode::CREATED, shown::user(committed.done.clone()))
+        .with_etag(committed.done.rev.0)
         .with_location(&location)
         .with_commit(&committed))
 }
@@ -139,12 +140,12 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&params)?;
     let read = call.read(intent, ListUsers { after, limit }).await?;
     let Listed { items, next } = read.answer;
-    let list = wire::UserList {
-        users: items.into_iter().map(shown::user).collect(),
-        next_cursor: next.map(|last| cursor::encode(LIST, &last)),
-    };
-    let response = reply::json(StatusCode::OK, &list)?.with_position(read.position);
-    Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
+    let next_cursor = next.map(|last| cursor::encode(LIST, &last));
+    let list = Object::default()
+        .list("users", items.into_iter().map(shown::user))
+        .optional("next_cursor", next_cursor.as_ref());
+    let response = reply::object(StatusCode::OK, list).with_position(read.position);
+    Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
 async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
@@ -163,11 +164,8 @@ async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
     };
     wanted.check().map_err(Problem::refused)?;
     let read = call.read(call.read_intent(params)?, wanted).await?;
-    let list = wire::UserList {
-        users: read.answer.into_iter().map(shown::user).collect(),
-        next_cursor: None,
-    };
-    Ok(reply::json(StatusCode::OK, &list)?.with_position(read.position))
+    let list = Object::default().list("users", read.answer.into_iter().map(shown::user));
+    Ok(reply::object(StatusCode::OK, list).with_position(read.position))
 }
 
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
@@ -175,13 +173,13 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&params)?;
     let user = call.name("user")?;
     let read = call.read(intent, GetUser { user }).await?;
-    let user = shown::user(read.answer);
-    let response = if headers::has_revision(&call.parts.headers, user.rev) {
+    let rev = read.answer.rev.0;
+    let response = if headers::has_revision(&call.parts.headers, rev) {
         reply::unchanged()
     } else {
-        reply::json(StatusCode::OK, &user)?
+        reply::object(StatusCode::OK, shown::user(read.answer))
     };
-    Ok(response.with_etag(user.rev).with_position(read.position))
+    Ok(response.with_etag(rev).with_position(read.position))
 }
 
 pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
@@ -195,7 +193,7 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         avatar,
     } = call.json()?;
     let attributes = match field(attributes) {
-        Patch::Set(attributes) => Patch::Set(checks::attributes(&attributes)?),
+        Patch::Set(attributes) => Patch::Set(checks::attributes(attributes)?),
         Patch::Remove => Patch::Remove,
         Patch::Keep => Patch::Keep,
     };
@@ -235,9 +233,8 @@ pub(super) async fn patch(call: Call) -> Result<Response, Problem> {
         avatar: Since(field(avatar)),
     };
     let committed = call.write(intent, command).await?;
-    let user = shown::user(committed.done.clone());
-    Ok(reply::json(StatusCode::OK, &user)?
-        .with_etag(user.rev)
+    Ok(reply::object(StatusCode::OK, shown::user(committed.done.clone()))
+        .with_etag(committed.done.rev.0)
         .with_commit(&committed))
 }
 
@@ -272,10 +269,11 @@ async fn hashed(
 
 /// The rest of the body, and what stands for the password.
 fn without_password(call: &Call, stand_in: &[u8]) -> Result<Bytes, Problem> {
-    let mut body: wire::Attributes = call.json()?;
+    let defect = |error: serde_json::Error| Problem::internal(error.to_string(), false);
+    // It was read before, so it has only the few known fields.
+    let LastWins::<BTreeMap<String, Box<RawValue>>>(mut body) = serde_json::from_slice(&call.body).map_err(defect)?;
     body.remove("password");
-    body.sort_keys();
-    let mut bytes = serde_json::to_vec(&body).map_err(|error| Problem::internal(error.to_string(), false))?;
+    let mut bytes = serde_json::to_vec(&body).map_err(defect)?;
     bytes.extend_from_slice(stand_in);
     Ok(bytes.into())
 }

@@ -5,13 +5,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
-use quorate_client::wire::{Attributes, BatchPost, Mentions, Post, PostBatch};
+use quorate_client::wire::Mentions;
 use quorate_state_machine::limits::KEY_BYTES_MAX;
 use quorate_state_machine::{Conditions, Idempotency, Position, Revision, SendMessages, fields};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::headers::REQUEST_TIMEOUT_MAX_MS;
-use crate::problem::Problem;
+use crate::json::bodies::{BatchPost, Files, MessageAttributes, Messages, PostBatch};
+use crate::json::lists::List;
+use crate::json::present;
+use crate::presence::WATCHED_MAX;
+use crate::problem::{Problem, cut};
 use crate::sending::Outgoing;
 use crate::{checks, fingerprint, headers, json, percent};
 
@@ -66,15 +70,15 @@ struct Fields<'a> {
     #[serde(default, deserialize_with = "present")]
     reply_to: Option<u64>,
     #[serde(default, deserialize_with = "present")]
-    attributes: Option<Attributes>,
+    attributes: Option<MessageAttributes>,
     #[serde(default, deserialize_with = "present")]
     thread: Option<u64>,
     #[serde(default, deserialize_with = "present")]
     mentions: Option<Mentions>,
     #[serde(default, deserialize_with = "present")]
-    files: Option<Vec<String>>,
-    #[serde(default, deserialize_with = "messages")]
-    messages: Option<Vec<BatchPost>>,
+    files: Option<Files>,
+    #[serde(default, deserialize_with = "present")]
+    messages: Option<Messages>,
     #[serde(default, deserialize_with = "present")]
     idempotency_key: Option<String>,
     #[serde(default, deserialize_with = "present")]
@@ -86,16 +90,7 @@ struct Fields<'a> {
     #[serde(default, deserialize_with = "present")]
     position: Option<String>,
     #[serde(default, deserialize_with = "present")]
-    presence: Option<Vec<String>>,
-}
-
-/// Optional fields are absent, never null.
-fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
-    T::deserialize(deserializer).map(Some)
-}
-
-fn messages<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<BatchPost>>, D::Error> {
-    json::objects(deserializer).map(Some)
+    presence: Option<List<String, WATCHED_MAX>>,
 }
 
 /// What is looked at where the whole cannot be read.
@@ -134,7 +129,7 @@ impl Frame {
                 Some(type_) if !matches!(type_.as_str(), "send" | "send_batch" | "follow" | "ping") => {
                     unknown_type(type_)
                 }
-                _ => Problem::bad_request(format!("failed to read the frame: {error}")),
+                _ => Problem::bad_request(cut(format_args!("failed to read the frame: {error}"))),
             };
             Unread { id: head.id(), problem }
         })?;
@@ -151,7 +146,7 @@ impl Frame {
 }
 
 fn unknown_type(type_: &str) -> Problem {
-    Problem::bad_request(format!("there is no type {type_:?}: there are {TYPES}"))
+    Problem::bad_request(cut(format_args!("there is no type {type_:?}: there are {TYPES}")))
 }
 
 /// As idempotency keys and request ids: it stands in the log of the node.
@@ -191,21 +186,24 @@ impl Fields<'_> {
                 let position = self.position.map(|text| text.parse());
                 let position = position.transpose();
                 let position = position.map_err(|_| Problem::bad_request("position is not one of this store"))?;
-                Ok(Ask::Follow(position, self.presence.unwrap_or_default()))
+                Ok(Ask::Follow(position, self.presence.unwrap_or_default().0))
             }
             other => Err(unknown_type(other)),
         }
     }
 
     fn into_send(mut self) -> Result<Box<Send>, Problem> {
-        let mut message = Post::new(self.text.take().ok_or_else(|| missing("text"))?);
-        message.client_id = self.client_id.take();
-        message.kind = self.kind.take();
-        message.reply_to = self.reply_to;
-        message.attributes = self.attributes.take();
-        message.thread = self.thread;
-        message.mentions = self.mentions.take();
-        message.files = self.files.take().unwrap_or_default();
+        let message = BatchPost {
+            text: self.text.take().ok_or_else(|| missing("text"))?,
+            client_id: self.client_id.take(),
+            kind: self.kind.take(),
+            reply_to: self.reply_to,
+            attributes: self.attributes.take(),
+            thread: self.thread,
+            mentions: self.mentions.take(),
+            files: self.files.take().unwrap_or_default(),
+            ..BatchPost::default()
+        };
         let canonical = self.idempotency_key.is_some().then(|| canonical(&message));
         let outgoing = Outgoing::one(message)?;
         self.finish(outgoing, "", canonical)
@@ -215,7 +213,7 @@ impl Fields<'_> {
         let messages = self.messages.take().ok_or_else(|| missing("messages"))?;
         let batch = PostBatch { messages };
         let canonical = self.idempotency_key.is_some().then(|| canonical(&batch));
-        let outgoing = Outgoing::batch(batch.messages)?;
+        let outgoing = Outgoing::batch(batch)?;
         self.finish(outgoing, "/batch", canonical)
     }
 
@@ -398,6 +396,15 @@ mod tests {
             (idempotency.key.as_str(), idempotency.fingerprint),
             ("k-1", fingerprint::of(&of_http))
         );
+    }
+
+    /// Released builds took the fingerprint of the client's types. A retry may reach a node of either build.
+    #[test]
+    fn the_fingerprint_is_taken_of_the_bytes_of_the_clients_types() {
+        let body = r#"{"messages":[{"text":"a"},{"files":["f"],"mentions":["ada"],"thread":2,"sent_at":"t","sender":"s",
+            "attributes":{"z":1e2,"a":{"y":"\u00e9","b":1,"b":2}},"reply_to":1,"kind":"k","client_id":"c","text":"b"}]}"#;
+        let theirs: quorate_client::wire::PostBatch = serde_json::from_str(body).unwrap();
+        assert_eq!(canonical(&json::object::<PostBatch>(body).unwrap()), canonical(&theirs));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::{SinkExt, StreamExt};
+use futures::{FutureExt, SinkExt, StreamExt};
 use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use quorate_client::wire::socket::SocketAnswer;
@@ -20,9 +20,12 @@ use tokio_tungstenite::tungstenite::protocol::{CloseFrame, Role, WebSocketConfig
 use tokio_tungstenite::tungstenite::{Bytes, Error, Message, Utf8Bytes};
 
 use super::end::End;
+use super::framing::Framing;
 use crate::app::App;
 use crate::body::Pace;
 use crate::budget::Share;
+use crate::config::Limits;
+use crate::rate_key::RateKey;
 
 /// A read takes so much at most: some 50 small frames. With 16,000 sockets 256 MiB.
 const READ_BYTES: usize = 16 << 10;
@@ -43,7 +46,11 @@ const CLOSE_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) struct Line {
     app: Arc<App>,
+    /// None for root.
+    caller: Option<RateKey>,
     stream: WebSocketStream<Counted>,
+    /// Of the budget of all bodies, while the stream has the read buffer of a long frame.
+    buffer: Option<Share>,
     /// Bytes of frames that were written since all was last taken, about.
     untaken: usize,
     /// Since when the client does not take it.
@@ -65,7 +72,7 @@ struct Coming {
     seen: u64,
     pace: Option<Pace>,
     /// Of the budget of all bodies.
-    share: Share,
+    share: Option<Share>,
     counted: u64,
 }
 
@@ -79,21 +86,12 @@ pub(super) enum Event {
 }
 
 impl Line {
-    pub(super) async fn new(app: Arc<App>, upgraded: Upgraded) -> Self {
-        let limits = &app.limits;
-        let config = WebSocketConfig::default()
-            .read_buffer_size(READ_BYTES)
-            .write_buffer_size(WRITE_BYTES)
-            .max_write_buffer_size(WRITE_BYTES_MAX)
-            .max_message_size(Some(limits.body_bytes_max))
-            .max_frame_size(Some(limits.body_bytes_max));
-        let socket = Counted {
-            socket: TokioIo::new(upgraded),
-            received: 0,
-        };
-        let now = Instant::now();
+    pub(super) fn new(app: Arc<App>, caller: Option<RateKey>, upgraded: Upgraded) -> Self {
+        let (limits, now) = (&app.limits, Instant::now());
         Self {
-            stream: WebSocketStream::from_raw_socket(socket, Role::Server, Some(config)).await,
+            caller,
+            stream: stream_over(TokioIo::new(upgraded), limits),
+            buffer: None,
             untaken: 0,
             stalled: None,
             heard: now,
@@ -147,7 +145,10 @@ impl Line {
         let may_read = may_read && self.has_room();
         if may_read {
             match self.stream.poll_next_unpin(cx) {
-                Poll::Ready(Some(Ok(message))) => return Poll::Ready(self.complete(message)),
+                Poll::Ready(Some(Ok(message))) => {
+                    let event = self.complete(message);
+                    return Poll::Ready(self.count_buffer().map_or_else(Event::End, |()| event));
+                }
                 Poll::Ready(Some(Err(error))) => return Poll::Ready(Event::End(End::of(&error))),
                 Poll::Ready(None) => return Poll::Ready(Event::End(End::Gone)),
                 Poll::Pending => {
@@ -171,6 +172,10 @@ impl Line {
                     Poll::Pending if self.stalled.is_none() => self.stalled = Some(Instant::now()),
                     Poll::Pending => {}
                 }
+            }
+            if may_read && self.replace_buffer() {
+                // The new stream has to be read once, so that it wakes this task.
+                return Poll::Ready(Event::Nothing);
             }
             match self.poll_alarm(cx, may_read) {
                 // Perhaps a ping is to be written.
@@ -208,6 +213,29 @@ impl Line {
         }
     }
 
+    fn count_buffer(&mut self) -> Result<(), End> {
+        let longest = self.stream.get_ref().framing.longest_frame_bytes;
+        if longest <= UNCOUNTED_BYTES {
+            return Ok(());
+        }
+        let bytes = longest.min(self.app.limits.body_bytes_max as u64) as usize;
+        let share = self.buffer.get_or_insert_with(|| Share::large(self.caller.clone()));
+        self.app.bodies.grow(share, bytes).map_err(|_| End::Overloaded)
+    }
+
+    /// Frees a long read buffer by going on with a new stream, if the old one holds nothing else. Only after a read that
+    /// found no frame.
+    fn replace_buffer(&mut self) -> bool {
+        let old = self.stream.get_mut();
+        if self.buffer.is_none() || self.untaken > 0 || !old.framing.is_between_messages() {
+            return false;
+        }
+        let socket = old.socket.take().expect("only a stream that was replaced has none");
+        self.stream = stream_over(socket, &self.app.limits);
+        (self.buffer, self.coming) = (None, Coming::default());
+        true
+    }
+
     /// No frame is complete; perhaps a part of one is there.
     fn look_at_what_comes(&mut self) -> Result<(), End> {
         let received = self.stream.get_ref().received;
@@ -215,7 +243,7 @@ impl Line {
             self.coming.seen = received;
             (self.heard, self.pinged) = (Instant::now(), None);
         }
-        self.coming.count(&self.app)
+        self.coming.count(&self.app, &self.caller)
     }
 
     /// Ok: look again.
@@ -309,15 +337,16 @@ impl Coming {
         }
     }
 
-    fn count(&mut self, app: &App) -> Result<(), End> {
+    fn count(&mut self, app: &App, caller: &Option<RateKey>) -> Result<(), End> {
         let bytes = self.bytes();
         if bytes == 0 {
             return Ok(());
         }
         self.pace.get_or_insert_with(|| Pace::begin(&app.limits));
         if bytes > self.counted + UNCOUNTED_BYTES {
-            let more = usize::try_from(bytes - self.counted).unwrap_or(usize::MAX);
-            app.bodies.take(&mut self.share, more).map_err(|_| End::Overloaded)?;
+            let share = self.share.get_or_insert_with(|| Share::large(caller.clone()));
+            let all = usize::try_from(bytes).unwrap_or(usize::MAX);
+            app.bodies.grow(share, all).map_err(|_| End::Overloaded)?;
             self.counted = bytes;
         }
         Ok(())
@@ -334,31 +363,56 @@ impl Coming {
     }
 }
 
+fn stream_over(socket: TokioIo<Upgraded>, limits: &Limits) -> WebSocketStream<Counted> {
+    let config = WebSocketConfig::default()
+        .read_buffer_size(READ_BYTES)
+        .write_buffer_size(WRITE_BYTES)
+        .max_write_buffer_size(WRITE_BYTES_MAX)
+        .max_message_size(Some(limits.body_bytes_max))
+        .max_frame_size(Some(limits.body_bytes_max));
+    let socket = Counted {
+        socket: Some(socket),
+        received: 0,
+        framing: Framing::default(),
+    };
+    WebSocketStream::from_raw_socket(socket, Role::Server, Some(config))
+        .now_or_never()
+        .expect("without a handshake there is nothing to wait for")
+}
+
 /// A socket that counts what it reads.
 struct Counted {
-    socket: TokioIo<Upgraded>,
+    socket: Option<TokioIo<Upgraded>>,
     received: u64,
+    framing: Framing,
+}
+
+impl Counted {
+    fn socket(&mut self) -> Pin<&mut TokioIo<Upgraded>> {
+        Pin::new(self.socket.as_mut().expect("only a stream that was replaced has none"))
+    }
 }
 
 impl AsyncRead for Counted {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = buf.filled().len();
-        let polled = Pin::new(&mut self.socket).poll_read(cx, buf);
+        let polled = self.socket().poll_read(cx, buf);
         self.received += (buf.filled().len() - before) as u64;
+        self.framing.pass(&buf.filled()[before..]);
         polled
     }
 }
 
 impl AsyncWrite for Counted {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.socket).poll_write(cx, buf)
+        self.socket().poll_write(cx, buf)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.socket).poll_flush(cx)
+        self.socket().poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.socket).poll_shutdown(cx)
+        self.socket().poll_shutdown(cx)
     }
 }

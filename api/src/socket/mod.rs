@@ -12,6 +12,7 @@
 mod end;
 mod feed;
 mod frame;
+mod framing;
 mod handshake;
 mod line;
 mod session;
@@ -54,7 +55,7 @@ impl Session {
             }
         };
         let (app, request_id) = (Arc::clone(&self.app), self.request_id.clone());
-        let mut line = Line::new(Arc::clone(&app), upgraded).await;
+        let mut line = Line::new(Arc::clone(&app), self.rate_key.clone(), upgraded);
         let end = Arc::new(self).follow(&mut line).await;
         tracing::debug!(request_id, ?end, "a socket ends");
         if let Some(label) = end.label() {
@@ -109,7 +110,7 @@ impl Session {
                     news = goes_on.map(|followed| Arc::clone(&self).go_on(followed)).into();
                 }
                 event = line.event(may_read) => match event {
-                    Event::Text(text) => match self.admit(&text) {
+                    Event::Text(text) => match self.admit(&text).await {
                         Admitted::Work(work) => {
                             bytes += work.bytes;
                             at_work.push(Arc::clone(&self).perform(work));

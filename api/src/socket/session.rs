@@ -9,24 +9,26 @@ use futures::FutureExt;
 use quorate_client::wire::socket::{Hello, SocketAnswer};
 use quorate_state_machine::apply::SendAnswer;
 use quorate_state_machine::{Caller, Envelope, Position, SendMessages, SpaceId};
+use tokio::sync::SemaphorePermit;
 
 use super::ROUTE;
 use super::frame::{self, Ask, Frame, Send, Unread};
 use crate::app::App;
-use crate::budget::Share;
+use crate::budget::{LARGE_BYTES, Share};
 use crate::front::{self, Noted};
+use crate::long_work::aside_if;
 use crate::places::{Class, Place};
 use crate::problem::Problem;
 use crate::rate_key::RateKey;
 use crate::replica::WriteOptions;
 use crate::request::deadline_within;
-use crate::sending;
+use crate::{body, sending};
 
 /// Who is at the other end, and under which name the log knows him.
 pub(crate) struct Session {
     pub(crate) app: Arc<App>,
     pub(crate) caller: Caller,
-    /// None where no limit applies.
+    /// None for root.
     pub(crate) rate_key: Option<RateKey>,
     /// Of the request that became this socket; those of its frames begin with it.
     pub(crate) request_id: String,
@@ -81,29 +83,45 @@ impl Session {
     }
 
     /// Lets a frame in: rate, room, form.
-    pub(super) fn admit(&self, text: &str) -> Admitted {
-        let begun = Instant::now();
-        self.try_admit(text, begun).unwrap_or_else(|Unread { id, problem }| {
+    pub(super) async fn admit(&self, text: &str) -> Admitted {
+        let (begun, is_large) = (Instant::now(), text.len() > LARGE_BYTES);
+        let prepared = self.prepare(text.len()).await;
+        let admitted = aside_if(is_large, || {
+            let (share, _turn) = prepared.map_err(|problem| Unread {
+                id: frame::id_of(text),
+                problem,
+            })?;
+            self.try_admit(text, share, begun)
+        });
+        admitted.unwrap_or_else(|Unread { id, problem }| {
             let answer = self.refusal(id, problem, NO_METHOD, begun);
             Admitted::Answer(Box::new(answer))
         })
     }
 
-    fn try_admit(&self, text: &str, begun: Instant) -> Result<Admitted, Unread> {
-        let refuse = |problem| Unread {
-            id: frame::id_of(text),
-            problem,
-        };
-        front::check_rate(&self.app, self.rate_key.as_ref()).map_err(refuse)?;
-        self.app.places.look(Class::Write).map_err(refuse)?;
+    /// What comes before a frame is parsed. A large one needs its share and a turn by then.
+    async fn prepare(&self, bytes: usize) -> Result<(Share, Option<SemaphorePermit<'_>>), Problem> {
+        front::check_rate(&self.app, self.rate_key.as_ref())?;
+        self.app.places.look(Class::Write)?;
+        if bytes <= LARGE_BYTES {
+            return Ok((Share::default(), None));
+        }
+        let mut share = Share::large(self.rate_key.clone());
+        self.app.bodies.grow_with_copies(&mut share, bytes, body::COPIES)?;
+        Ok((
+            share,
+            self.app.turns.take(bytes, self.app.limits.request_timeout).await?,
+        ))
+    }
+
+    fn try_admit(&self, text: &str, mut share: Share, begun: Instant) -> Result<Admitted, Unread> {
         let Frame { id, ask } = Frame::read(text)?;
         let send = match ask {
             Ask::Ping => return Ok(Admitted::Answer(Box::new(SocketAnswer::Pong { id }))),
             Ask::Follow(position, watches) => return Ok(Admitted::Follow { id, position, watches }),
             Ask::Send(send) => send,
         };
-        let mut share = Share::default();
-        let room = (self.app.bodies.take(&mut share, text.len())).and_then(|()| self.app.places.take(Class::Write));
+        let room = (self.app.bodies.grow(&mut share, text.len())).and_then(|()| self.app.places.take(Class::Write));
         let place = match room {
             Ok(place) => place,
             Err(problem) => return Err(Unread { id: Some(id), problem }),

@@ -22,6 +22,7 @@ mod identities;
 mod inbox;
 mod incoming;
 mod indexed;
+mod large;
 mod limits;
 mod lists;
 mod locks;
@@ -35,6 +36,8 @@ mod page;
 mod pages;
 mod presence;
 mod records;
+#[cfg(target_os = "linux")]
+mod resident;
 mod search;
 mod services;
 mod sessions;

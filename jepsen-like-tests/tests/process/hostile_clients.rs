@@ -1,6 +1,8 @@
 //! Crowds that open connections and waste them. Those who mean well are served all the while, the
 //! crowds are cut, and the node's memory is what it was.
 
+mod bodies;
+
 use std::time::Duration;
 
 use quorate_torture::cluster::{Cluster, Options};
@@ -41,9 +43,13 @@ async fn the_allocator_gives_most_of_a_crowds_memory_back() {
 
 /// The resident memory of a node without the pages of its program file. Those come in as code runs for the first time.
 fn anonymous_bytes(cluster: &Cluster, node: u64) -> u64 {
+    status_bytes(cluster, node, "RssAnon:")
+}
+
+fn status_bytes(cluster: &Cluster, node: u64, name: &str) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", cluster.node(node).process().id().unwrap()));
     let status = status.unwrap();
-    let line = status.lines().find_map(|line| line.strip_prefix("RssAnon:")).unwrap();
+    let line = status.lines().find_map(|line| line.strip_prefix(name)).unwrap();
     line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() * 1024
 }
 

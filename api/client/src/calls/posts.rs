@@ -69,9 +69,7 @@ impl<'de> Deserialize<'de> for Mentions {
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Mentions, E> {
                 match text {
                     ROOM => Ok(Mentions::Room),
-                    other => Err(E::custom(format!(
-                        "mentions is a list of users, or \"room\", not {other:?}"
-                    ))),
+                    _ => Err(E::custom("mentions is a list of users, or \"room\"")),
                 }
             }
 

@@ -13,9 +13,9 @@ use quorate_state_machine::{Caller, Conditions, Position, fields};
 
 use super::{contents, parsed, shown_lost, within};
 use crate::bus::poll::{self, Poll};
-use crate::bus::written::Object;
 use crate::bus::{acks, scope_of};
 use crate::header_names::IDEMPOTENCY_KEY;
+use crate::json::{Object, bodies};
 use crate::operation::WAIT_MS_MAX;
 use crate::problem::Problem;
 use crate::reply::{self, With};
@@ -120,19 +120,19 @@ async fn answer_with(call: &Call, taken: &Taken, at: Position) -> Result<(Respon
         .list("deliveries", taken.deliveries.iter().zip(contents).map(written))
         .optional("lost", taken.lost.map(shown_lost));
     let response = reply::json_bytes(StatusCode::OK, body.end()).with_position(at);
-    Ok((answer::held(&call.app.answers, response)?, count))
+    Ok((answer::held(&call.app, &call.parts.headers, response).await?, count))
 }
 
 pub(super) async fn ack(call: Call) -> Result<Response, Problem> {
-    let wire::Acknowledge { ids } = call.json()?;
-    let (acks, intent) = (delivery_ids(&ids)?, call.write_intent()?.without_key());
+    let bodies::Acknowledge { ids } = call.json()?;
+    let (acks, intent) = (delivery_ids(&ids.0)?, call.write_intent()?.without_key());
     let queue = Queue::group(call.name("group")?);
     let position = acks::ack(&call, intent, SettleDeliveries { acks, ..settle(queue) }).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_position(position))
 }
 
 pub(super) async fn nack(call: Call) -> Result<Response, Problem> {
-    let wire::Nack { ids, delay_ms, reason } = call.json()?;
+    let bodies::Nack { ids, delay_ms, reason } = call.json()?;
     let delay_ms = delay_ms.unwrap_or(0);
     within("delay_ms", delay_ms, (0, *VISIBILITY_MS.end()))?;
     checks::optional(reason.as_deref(), fields::reason)?;
@@ -140,7 +140,7 @@ pub(super) async fn nack(call: Call) -> Result<Response, Problem> {
         let reason = reason.clone();
         Nack { id, delay_ms, reason }
     };
-    let nacks = delivery_ids(&ids)?.into_iter().map(nack).collect();
+    let nacks = delivery_ids(&ids.0)?.into_iter().map(nack).collect();
     let intent = call.write_intent()?.without_key();
     let queue = Queue::group(call.name("group")?);
     let committed = call.write(intent, SettleDeliveries { nacks, ..settle(queue) }).await?;

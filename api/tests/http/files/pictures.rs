@@ -75,3 +75,58 @@ async fn huge_and_damaged_pictures_are_only_served_as_they_are() {
         node.get(&path).await.expect(200);
     }
 }
+
+/// The head of a JPEG of 6,000 by 8,000 pixels with three full components, up to its first scan.
+fn large_jpeg(frame_marker: u8, scan: &[u8]) -> Vec<u8> {
+    let mut jpeg = picture(ImageFormat::Jpeg);
+    let find = |jpeg: &[u8], marker| jpeg.windows(2).position(|pair| pair == [0xff, marker]).unwrap();
+    let frame = find(&jpeg, 0xc0);
+    jpeg[frame + 1] = frame_marker;
+    jpeg[frame + 5..frame + 9].copy_from_slice(&[0x17, 0x70, 0x1f, 0x40]);
+    jpeg.truncate(find(&jpeg, 0xda) + 2);
+    [&jpeg, scan, &[0; 64]].concat()
+}
+
+/// A lossless WebP without alpha and of one colour, whose blocks all use the group of prefix codes with this number.
+fn lossless_webp(side: u32, group: u32) -> Vec<u8> {
+    let only = |symbol| [(1, 1), (0, 1), (1, 1), (symbol, 8)];
+    let mut fields = vec![(0x2f, 8), (side - 1, 14), (side - 1, 14), (0, 4)];
+    // No transform and no cache; a map of groups with the largest blocks, and no cache for it.
+    fields.extend([(0, 2), (1, 1), (7, 3), (0, 1)]);
+    fields.extend([group & 0xff, group >> 8, 0, 0, 0].into_iter().flat_map(only));
+    fields.extend((0..5 * (group + 1)).flat_map(|_| only(0)));
+    let bits_of = |(value, count): (u32, u32)| (0..count).map(move |place| (value >> place & 1) as u8);
+    let bits: Vec<u8> = fields.into_iter().flat_map(bits_of).collect();
+    let byte_of = |bits: &[u8]| bits.iter().rfold(0, |byte, bit| byte << 1 | bit);
+    let mut stream: Vec<u8> = bits.chunks(8).map(byte_of).collect();
+    stream.resize(stream.len().next_multiple_of(2) + 16, 0);
+    let length = |more: usize| ((stream.len() + more) as u32).to_le_bytes();
+    [b"RIFF", &length(12)[..], b"WEBPVP8L", &length(0), &stream].concat()
+}
+
+/// The pixels of each fit the bound. With what its decoder needs besides, they do not.
+#[tokio::test]
+async fn a_picture_is_refused_for_the_memory_of_its_decoder() {
+    let node = Node::furnished().await;
+    let (path, _) = upload(&node, lossless_webp(64, 300)).await;
+    assert_eq!(smaller(&node, &path, "width=8").await.dimensions(), (8, 8));
+    for (what, bytes) in [
+        (
+            "progressive",
+            large_jpeg(0xc2, &[0, 12, 3, 1, 0, 2, 0x11, 3, 0x11, 0, 0, 0]),
+        ),
+        (
+            "a scan for each component",
+            large_jpeg(0xc0, &[0, 8, 1, 1, 0, 0, 63, 0]),
+        ),
+        ("decoded with alpha first", lossless_webp(6000, 0)),
+        ("many prefix codes", lossless_webp(64, 9000)),
+    ] {
+        let (path, _) = upload(&node, bytes).await;
+        let problem = node.get(&format!("{path}?width=8")).await.problem(422, "invalid");
+        assert!(
+            problem["detail"].as_str().unwrap().contains("too large"),
+            "{what}: {problem}"
+        );
+    }
+}

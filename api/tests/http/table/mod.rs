@@ -8,6 +8,8 @@
 
 mod bench;
 mod case;
+#[cfg(target_os = "linux")]
+mod costs;
 mod every_route;
 mod order;
 mod remembered;

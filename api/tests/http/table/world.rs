@@ -211,7 +211,7 @@ async fn furnish_bus(node: &Node) -> String {
     pending["deliveries"][0]["id"].as_str().unwrap().to_owned()
 }
 
-async fn done(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {
+pub(super) async fn done(node: &Node, who: &str, method: &str, path: &str, body: Value) -> Value {
     let who: Vec<_> = (!who.is_empty())
         .then_some(("x-quorate-user", who))
         .into_iter()

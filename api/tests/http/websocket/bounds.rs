@@ -242,6 +242,29 @@ async fn what_arrives_of_frames_counts_against_all_bodies() {
     other.is_alive().await;
 }
 
+/// Large requests have room for one such frame and its buffer, but not for a second buffer.
+#[tokio::test]
+async fn a_socket_gives_the_buffer_of_a_long_frame_back() {
+    let node = Served::start(|limits| limits.bodies_bytes_max = 600 << 10).await;
+    let ping = format!(r#"{{"id":"p","type":"ping"}}{}"#, " ".repeat(200 << 10));
+    // A mask of zeros changes nothing.
+    let frame = [
+        &[0x81, 0xff][..],
+        &(ping.len() as u64).to_be_bytes(),
+        &[0; 4],
+        ping.as_bytes(),
+    ]
+    .concat();
+    let mut sockets = Vec::new();
+    for _ in 0..4 {
+        let mut socket = Socket::open(&node, &[]).await;
+        socket.stream.get_mut().write_all(&frame).await.unwrap();
+        assert_eq!(socket.hear().await["type"], "pong");
+        socket.is_alive().await;
+        sockets.push(socket);
+    }
+}
+
 #[tokio::test]
 async fn a_shutdown_answers_what_is_at_work_and_then_says_so() {
     let node = Served::start(|_| ()).await;

@@ -1,0 +1,238 @@
+//! The bodies that hold free JSON or a list, as a node reads them. Each has the fields of the type of its name in `wire`,
+//! which describes it in `/openapi.json`. Those types build trees and lists of any length; these do not.
+
+use quorate_client::wire;
+use quorate_state_machine::consumers::DELIVERIES_MAX;
+use quorate_state_machine::files::MESSAGE_FILES_MAX;
+use quorate_state_machine::limits::{
+    ATTRIBUTES_BYTES_MAX, BATCH_MESSAGES_MAX, LOCK_DATA_BYTES_MAX, MESSAGE_ATTRIBUTES_BYTES_MAX, NEW_ROOM_MEMBERS_MAX,
+    ROOMS_READ_MAX,
+};
+use quorate_state_machine::txn::{CONDITIONS_MAX, OPERATIONS_MAX};
+use quorate_state_machine::user_data::VALUE_BYTES_MAX;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::free::{FreeObject, FreeValue, LastWins};
+use super::lists::{List, Map, Set};
+use super::{OnlyObject, present};
+
+pub(crate) type Attributes = FreeObject<ATTRIBUTES_BYTES_MAX>;
+pub(crate) type MessageAttributes = FreeObject<MESSAGE_ATTRIBUTES_BYTES_MAX>;
+pub(crate) type LockData = FreeValue<LOCK_DATA_BYTES_MAX>;
+pub(crate) type StoredValue = FreeValue<VALUE_BYTES_MAX>;
+pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
+pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
+pub(crate) type Operations = List<LastWins<TxnOperation>, OPERATIONS_MAX>;
+type Deliveries = List<String, { DELIVERIES_MAX as usize }>;
+/// With more names than there are events, one of them is wrong.
+type Events = Set<{ wire::CHANGE_EVENTS.len() }>;
+
+/// Also a message that is sent alone. Its serialised form is part of the fingerprint of a frame.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct BatchPost {
+    pub(crate) text: String,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) client_id: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) kind: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) reply_to: Option<u64>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) attributes: Option<MessageAttributes>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) sender: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) sent_at: Option<String>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) thread: Option<u64>,
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    pub(crate) mentions: Option<wire::Mentions>,
+    #[serde(default, skip_serializing_if = "List::is_empty")]
+    pub(crate) files: Files,
+}
+
+/// For messages that the node makes itself.
+impl From<wire::Post> for BatchPost {
+    fn from(post: wire::Post) -> Self {
+        let json = serde_json::to_string(&post).expect("a message can be written");
+        serde_json::from_str(&json).expect("it has the same fields")
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PostBatch {
+    pub(crate) messages: Messages,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewUser {
+    pub(crate) user: String,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) display_name: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) email: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) password: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) attributes: Option<Attributes>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewRoom {
+    pub(crate) room: String,
+    pub(crate) kind: wire::RoomKind,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) title: Option<String>,
+    #[serde(default)]
+    pub(crate) members: List<String, NEW_ROOM_MEMBERS_MAX>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) attributes: Option<Attributes>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Receipts {
+    pub(crate) rooms: Map<wire::Receipt, ROOMS_READ_MAX>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewData {
+    pub(crate) value: StoredValue,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PushTarget {
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) url: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) web_push: Option<LastWins<WebPush>>,
+}
+
+/// Other fields are ignored.
+#[derive(Deserialize)]
+pub(crate) struct WebPush {
+    pub(crate) endpoint: String,
+    pub(crate) keys: OnlyObject<wire::WebPushKeys>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NotificationSettings {
+    pub(crate) level: wire::NotificationLevel,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) quiet_hours: Option<LastWins<wire::QuietHours>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AcquireLock {
+    pub(crate) owner: String,
+    pub(crate) ttl_ms: u64,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) wait_ms: Option<u64>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) mode: Option<wire::LockMode>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) data: Option<LockData>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PutCandidate {
+    pub(crate) ttl_ms: u64,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) data: Option<LockData>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PutInstance {
+    pub(crate) address: String,
+    pub(crate) ttl_ms: u64,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) health: Option<wire::InstanceHealth>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) attributes: Option<Attributes>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PutRecord {
+    pub(crate) value: StoredValue,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) ttl_ms: Option<u64>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct PutGroup {
+    #[serde(deserialize_with = "present")]
+    pub(crate) position: Option<String>,
+    #[serde(deserialize_with = "present")]
+    pub(crate) room: Option<String>,
+    #[serde(deserialize_with = "present")]
+    pub(crate) events: Option<Events>,
+    #[serde(deserialize_with = "present")]
+    pub(crate) visibility_ms: Option<u64>,
+    #[serde(deserialize_with = "present")]
+    pub(crate) attempts_max: Option<u32>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Acknowledge {
+    pub(crate) ids: Deliveries,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Nack {
+    pub(crate) ids: Deliveries,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) delay_ms: Option<u64>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) reason: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Requeue {
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) positions: Option<Deliveries>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PutHook {
+    pub(crate) url: String,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) room: Option<String>,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) events: Option<Events>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Txn {
+    #[serde(rename = "if", default)]
+    pub(crate) conditions: List<LastWins<wire::TxnCondition>, CONDITIONS_MAX>,
+    pub(crate) then: Operations,
+    #[serde(rename = "else", default)]
+    pub(crate) otherwise: Operations,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TxnOperation {
+    pub(crate) method: wire::TxnMethod,
+    pub(crate) path: String,
+    #[serde(default, deserialize_with = "present")]
+    pub(crate) body: Option<Box<RawValue>>,
+}

@@ -1,0 +1,66 @@
+//! JSON of any shape that callers store: attributes, values and data. It stays text from the body to the command.
+
+use quorate_state_machine::Command;
+use serde::de::{DeserializeOwned, Error as _};
+use serde::ser::Error as _;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::RawValue;
+
+use crate::problem::cut;
+
+/// Any value as canonical text. None if that has more than `BYTES_MAX` bytes, which the route answers with 413.
+#[derive(Debug)]
+pub(crate) struct FreeValue<const BYTES_MAX: usize>(pub(crate) Option<String>);
+
+/// The same of an object.
+#[derive(Debug, Serialize)]
+pub(crate) struct FreeObject<const BYTES_MAX: usize>(pub(crate) FreeValue<BYTES_MAX>);
+
+/// A struct from an object in which fields may repeat, at any depth. The last one counts.
+pub(crate) struct LastWins<T>(pub(crate) T);
+
+impl<'de, const BYTES_MAX: usize> Deserialize<'de> for FreeValue<BYTES_MAX> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = <&RawValue>::deserialize(deserializer)?.get();
+        Command::canonical_json(text, BYTES_MAX)
+            .map(Self)
+            .map_err(D::Error::custom)
+    }
+}
+
+impl<const BYTES_MAX: usize> Serialize for FreeValue<BYTES_MAX> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let raw = self.0.as_deref().map(serde_json::from_str::<&RawValue>);
+        raw.transpose().map_err(S::Error::custom)?.serialize(serializer)
+    }
+}
+
+impl<'de, const BYTES_MAX: usize> Deserialize<'de> for FreeObject<BYTES_MAX> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        canonical_object(deserializer, BYTES_MAX).map(|text| Self(FreeValue(text)))
+    }
+}
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for LastWins<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = canonical_object(deserializer, usize::MAX)?.unwrap_or_default();
+        serde_json::from_str(&text).map(Self).map_err(|error| {
+            // The position in the canonical text means nothing to the caller.
+            let message = cut(error);
+            D::Error::custom(message.rsplit_once(" at line ").map_or(&*message, |(what, _)| what))
+        })
+    }
+}
+
+fn canonical_object<'de, D: Deserializer<'de>>(deserializer: D, bytes_max: usize) -> Result<Option<String>, D::Error> {
+    let not_an_object = || D::Error::custom("invalid type, expected a JSON object");
+    let text = <&RawValue>::deserialize(deserializer)?.get();
+    if !text.starts_with('{') {
+        return Err(not_an_object());
+    }
+    match Command::canonical_json(text, bytes_max).map_err(D::Error::custom)? {
+        // The canonical form unwraps an object with the private key of `serde_json`.
+        Some(text) if !text.starts_with('{') => Err(not_an_object()),
+        text => Ok(text),
+    }
+}

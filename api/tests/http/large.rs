@@ -1,0 +1,134 @@
+//! Large bodies and answers: who is refused before they are parsed, and how much of the budgets one caller gets.
+
+use axum::body::Body;
+use quorate_api::{Accounts, ApiConfig, Limits};
+use serde_json::json;
+use tower::ServiceExt;
+
+use crate::caller::{Node, in_time, request};
+
+const MESSAGES: &str = "/v1/rooms/hall/messages";
+const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];
+const BOB: [(&str, &str); 1] = [("x-quorate-user", "bob")];
+
+async fn node(change: impl FnOnce(&mut Limits)) -> Node {
+    let mut config = ApiConfig::default();
+    change(&mut config.limits);
+    Node::furnished_with(config).await
+}
+
+fn long_message() -> String {
+    json!({"text": "x".repeat(60_000)}).to_string()
+}
+
+#[tokio::test]
+async fn a_huge_body_is_parsed_only_for_somebody_or_where_nobody_may_come() {
+    let accounts = Accounts {
+        enforced: true,
+        sign_up_open: true,
+        ..Accounts::default()
+    };
+    let node = Node::with(ApiConfig {
+        accounts,
+        ..ApiConfig::default()
+    });
+    let (unknown, huge) = (format!("Bearer qst_{}", "0".repeat(64)), "[".repeat(300_000));
+    for headers in [&[][..], &[("authorization", unknown.as_str())]] {
+        node.send("POST", MESSAGES, headers, huge.clone()).await.expect(401);
+        node.send("POST", MESSAGES, headers, "[").await.expect(400);
+    }
+    for path in ["/v1/users", "/v1/sessions"] {
+        node.send("POST", path, &[], huge.clone()).await.expect(400);
+    }
+}
+
+#[tokio::test]
+async fn one_caller_gets_a_quarter_of_the_budget_of_bodies() {
+    let node = node(|limits| limits.bodies_bytes_max = 1 << 20).await;
+    let writes = || node.replica.writes.lock().unwrap().len();
+    let before = writes();
+    node.replica.hold_outcomes(true);
+    let (first, others, ()) = tokio::join!(
+        node.send("POST", MESSAGES, &ANN, long_message()),
+        async {
+            until(|| writes() == before + 1).await;
+            let refused = node.send("POST", MESSAGES, &ANN, long_message()).await;
+            let detail = refused.problem(429, "overloaded")["detail"].to_string();
+            assert!(detail.contains("this caller"), "{detail}");
+            let small = node.send("POST", MESSAGES, &ANN, r#"{"text":"small"}"#);
+            tokio::join!(small, node.send("POST", MESSAGES, &BOB, long_message()))
+        },
+        async {
+            until(|| writes() == before + 3).await;
+            node.replica.hold_outcomes(false);
+        }
+    );
+    assert_eq!([first, others.0, others.1].map(|reply| reply.status), [201; 3]);
+    node.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
+}
+
+async fn until(holds: impl Fn() -> bool) {
+    in_time(async {
+        while !holds() {
+            tokio::task::yield_now().await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn one_caller_gets_a_quarter_of_the_budget_of_answers() {
+    let node = node(|limits| limits.answers_bytes_max = 400 << 10).await;
+    node.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
+    let unread = request("GET", MESSAGES, &ANN, Body::empty());
+    let unread = node.router.clone().oneshot(unread).await.unwrap();
+    node.ask("GET", MESSAGES, &ANN).await.problem(429, "overloaded");
+    node.ask("GET", MESSAGES, &BOB).await.expect(200);
+
+    let (path, edit) = (format!("{MESSAGES}/1"), long_message().replace("xx", "yy"));
+    let unsent = node
+        .send("PATCH", &path, &ANN, edit)
+        .await
+        .problem(504, "commit_unknown");
+    assert_eq!(unsent["outcome"], "unknown");
+    drop(unread);
+    assert!(node.ask("GET", &path, &ANN).await.json()["edited_at"].is_string());
+}
+
+/// With a limit of 30 the page begins as a quick question, with 500 as a long one.
+#[tokio::test]
+async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
+    let roomy = node(|_| ()).await;
+    for _ in 0..30 {
+        roomy.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
+    }
+    let mut config = ApiConfig::default();
+    config.limits.answers_bytes_max = 1 << 20;
+    let tight = Node::over(roomy.replica.clone(), config);
+    for limit in [30, 500] {
+        let path = format!("{MESSAGES}?limit={limit}");
+        let page = roomy.ask("GET", &path, &BOB).await.expect(200).json();
+        assert_eq!(page["messages"].as_array().unwrap().len(), 30);
+        tight.ask("GET", &path, &BOB).await.problem(429, "overloaded");
+    }
+    // The refused pages have given their shares back.
+    tight
+        .ask("GET", &format!("{MESSAGES}?limit=15"), &BOB)
+        .await
+        .expect(200);
+}
+
+#[tokio::test]
+async fn what_only_shrinks_to_its_limit_in_canonical_form_is_accepted() {
+    let node = node(|_| ()).await;
+    let long = "x".repeat(100_000);
+    let attributes = format!(r#"{{"z":"{long}",{}"a":1E2,"z":"\u00e9"}}"#, " ".repeat(100_000));
+    let message = format!(r#"{{"text":"","attributes":{attributes}}}"#);
+    let txn = format!(r#"{{"then":[{{"method":"GET","method":"POST","path":"{MESSAGES}","body":{message}}}]}}"#);
+    node.send("POST", MESSAGES, &[], message).await.expect(201);
+    node.send("POST", "/v1/txn", &[], txn).await.expect(200);
+    let page = String::from_utf8(node.get(MESSAGES).await.body).unwrap();
+    assert_eq!(page.matches(r#""attributes":{"a":100.0,"z":"é"}"#).count(), 2, "{page}");
+    let events = json!({ "events": vec!["message"; 5000] }).to_string();
+    node.send("PUT", "/v1/consumers/all", &[], events).await.expect(200);
+}

@@ -1,0 +1,246 @@
+//! Every operation of the document takes at most ten times its body and answer in memory. Each is asked of a state that is
+//! full of the JSON that is dearest to parse, and with such JSON in every field of its body.
+
+use http_body_util::BodyExt;
+use quorate_api::ApiConfig;
+use quorate_api::replica::Verification;
+use serde_json::{Map, Value, json};
+use tower::ServiceExt;
+
+use super::case::Ask;
+use super::route::{Route, routes};
+use super::world::{World, done, world};
+use crate::caller::{Node, in_time};
+use crate::resident::{in_own_process, peak_of};
+
+const TIMES_MAX: usize = 10;
+/// For what does not grow with the request. One stored value as a tree takes twice as much.
+const FIXED_BYTES: usize = 3 << 20;
+/// Hashing one password.
+const HASH_BYTES: usize = 20 << 20;
+/// Cost is linear, so a thirteenth of the largest body shows it.
+const BODY_BYTES: usize = 300 << 10;
+/// Stands in a body where a filling goes.
+const HOLE: &str = "\"HOLE\"";
+
+/// Holes that are no field of the body itself.
+const NESTED: [(&str, &str); 13] = [
+    (
+        "/v1/rooms/{room}/messages/batch",
+        r#"{"messages":[{"text":"","attributes":"HOLE"}]}"#,
+    ),
+    (
+        "/v1/rooms/{room}/messages/batch",
+        r#"{"messages":[{"text":"","files":"HOLE"}]}"#,
+    ),
+    (
+        "/v1/me/devices/{device}/push",
+        r#"{"web_push":{"endpoint":"","keys":"HOLE"}}"#,
+    ),
+    (
+        "/v1/me/notifications",
+        r#"{"level":"all","quiet_hours":{"from":"01:00","to":"02:00","time_zone":"HOLE"}}"#,
+    ),
+    ("/v1/consumers/{group}/ack", r#"{"ids":["HOLE"]}"#),
+    (
+        "/v1/txn",
+        r#"{"then":[{"method":"PUT","path":"/v1/records/a/b","body":{"value":"HOLE"}}]}"#,
+    ),
+    ("/v1/txn", r#"{"then":["HOLE"]}"#),
+    ("/v1/txn", r#"{"then":[],"if":[{"rev":1,"path":"HOLE"}]}"#),
+    ("/in/{token}", r#"{"text":"a","other":"HOLE"}"#),
+    ("/in/{token}", r#"{"text":"HOLE"}"#),
+    ("/in/{token}", r#"{"blocks":"HOLE"}"#),
+    ("/in/{token}", r#"{"blocks":[{"fields":"HOLE"}]}"#),
+    ("/in/{token}", r#"{"attachments":"HOLE"}"#),
+];
+
+fn repeated(element: &str, bytes: usize) -> String {
+    format!("[{}]", vec![element; bytes / (element.len() + 1)].join(","))
+}
+
+fn tiny_objects(bytes: usize) -> String {
+    format!(r#"{{"a":{}}}"#, repeated(r#"{"":0}"#, bytes))
+}
+
+fn fillings() -> Vec<String> {
+    let keys: Vec<_> = (0..BODY_BYTES / 10).map(|n| format!(r#""{n}":{{}}"#)).collect();
+    vec![
+        // Legal for messages and values.
+        tiny_objects(65_000),
+        tiny_objects(BODY_BYTES),
+        format!("{{{}}}", keys.join(",")),
+        repeated(r#""a""#, BODY_BYTES),
+        repeated(r#"{"text":"a"}"#, BODY_BYTES),
+        format!("\"{}\"", "/".repeat(BODY_BYTES)),
+    ]
+}
+
+/// The world, with the longest legal JSON wherever some can be stored.
+async fn filled(world: &World) -> Node {
+    let node = world.node(ApiConfig::default());
+    let [long, medium, short] = [65_000, 16_000, 4000].map(|bytes| tiny_objects(bytes).parse::<Value>().unwrap());
+    let write = async |method, path: &str, body| done(&node, "chief", method, path, body).await;
+    for room in ["hall", "den"] {
+        let messages = format!("/v1/rooms/{room}/messages");
+        let send = async |body| done(&node, "ann", "POST", &messages, body).await;
+        let seq = send(json!({"text": "a thread", "attributes": long})).await["seq"].clone();
+        for thread in [&json!(1), &seq] {
+            send(json!({"text": "", "thread": thread, "attributes": long})).await;
+        }
+        done(&node, "", "PUT", &format!("{messages}/{seq}/pin"), Value::Null).await;
+        let report = json!({"reason": "long"});
+        done(&node, "bob", "POST", &format!("{messages}/{seq}/reports"), report).await;
+    }
+    done(&node, "ann", "PUT", "/v1/me/data/theme", json!({ "value": long })).await;
+    write("PUT", "/v1/records/stock/tea", json!({ "value": long })).await;
+    for n in 0..4 {
+        write(
+            "POST",
+            "/v1/users",
+            json!({"user": format!("u{n}"), "attributes": medium}),
+        )
+        .await;
+        let room = json!({"room": format!("r{n}"), "kind": "public", "members": ["ann"], "attributes": medium});
+        write("POST", "/v1/rooms", room).await;
+        let instance = json!({"address": "a.invalid:80", "ttl_ms": 60_000, "attributes": medium});
+        write("PUT", &format!("/v1/services/orders/i{n}"), instance).await;
+    }
+    for n in 0..16 {
+        let candidate = json!({"ttl_ms": 60_000, "data": short});
+        write("PUT", &format!("/v1/elections/billing/candidates/c{n}"), candidate).await;
+        for (lock, mode) in [(format!("l{n}"), "exclusive"), ("shared".to_owned(), "shared")] {
+            let holder = json!({"owner": "o", "ttl_ms": 60_000, "data": short, "mode": mode});
+            write("PUT", &format!("/v1/locks/{lock}"), holder).await;
+        }
+    }
+    node
+}
+
+/// Other requests of the route, which reach more of the stored JSON than its sound one.
+fn longer(route: &Route) -> Option<Ask> {
+    let sound = route.sound.clone();
+    match (route.method.as_str(), route.pattern) {
+        ("GET", "/v1/changes") => Some(sound.query("position=start&limit=1000")),
+        ("GET", "/v1/sync" | "/v1/stream") => Some(sound.query("position=1.1.1")),
+        ("GET", "/v1/rooms/{room}/stream") => Some(sound.query("after=3")),
+        ("GET" | "PUT", "/v1/locks/{lock}") => Some(sound.to("/v1/locks/shared".to_owned())),
+        (_, "/v1/consumers/{group}/next") => Some(sound.body(r#"{"max":1000}"#)),
+        (_, "/v1/files") => Some(sound.body(vec![0; BODY_BYTES])),
+        (_, "/v1/rooms/{room}/messages/batch") => {
+            let message = format!(r#"{{"text":"","attributes":{}}}"#, tiny_objects(65_000));
+            Some(sound.body(format!(r#"{{"messages":{}}}"#, repeated(&message, BODY_BYTES))))
+        }
+        _ => None,
+    }
+}
+
+/// The sound body with a hole in each field in turn.
+fn with_holes(route: &Route) -> Vec<String> {
+    let (Some(schema), Some(sound)) = (route.body, &route.sound.body) else {
+        return Vec::new();
+    };
+    let sound: Map<String, Value> = serde_json::from_slice(sound).unwrap();
+    let described = schema["properties"].as_object().into_iter().flat_map(Map::keys);
+    let names: std::collections::BTreeSet<_> = described.chain(sound.keys()).collect();
+    let with_hole = |name: &String| {
+        let mut body = sound.clone();
+        body.insert(name.clone(), HOLE.parse().unwrap());
+        Value::Object(body).to_string()
+    };
+    names.into_iter().map(with_hole).collect()
+}
+
+/// Says what is wrong if the request takes too much.
+async fn excess(node: &Node, ask: &Ask) -> Option<String> {
+    let ((status, answer_bytes), taken) = peak_of(in_time(async {
+        let response = node.router.clone().oneshot(ask.to_request(false)).await.unwrap();
+        let (status, mut body) = (response.status(), response.into_body());
+        let mut bytes = 0;
+        while let Some(frame) = body.frame().await {
+            bytes += frame.unwrap().into_data().map_or(0, |data| data.len());
+            // A stream has no end. It has written its first events by now, and hands them on in pieces.
+            if ask.path().ends_with("/stream") {
+                return (status, bytes.max(BODY_BYTES / 2));
+            }
+        }
+        (status, bytes)
+    }))
+    .await;
+    assert!(!status.is_server_error(), "{} {}: {status}", ask.method, ask.target);
+    let body = ask.body.as_deref().unwrap_or_default();
+    let hashes = status.is_success() && ask.is_sign_in();
+    let allowed = TIMES_MAX * (body.len() + answer_bytes) + FIXED_BYTES + usize::from(hashes) * HASH_BYTES;
+    let (method, target, body) = (&ask.method, &ask.target, String::from_utf8_lossy(body));
+    (taken > allowed).then(|| format!("{taken} bytes, not {allowed}: {status} for {method} {target} {body:.80}"))
+}
+
+async fn excesses(
+    node: &Node,
+    pattern: &str,
+    sound: &Ask,
+    mut bodies: Vec<String>,
+    fillings: &[String],
+) -> Vec<String> {
+    let nested = NESTED.iter().filter(|(route, _)| *route == pattern);
+    bodies.extend(nested.map(|(_, body)| (*body).to_owned()));
+    let mut found = Vec::new();
+    for body in bodies {
+        for filling in fillings {
+            found.extend(excess(node, &sound.clone().body(body.replace(HOLE, filling))).await);
+        }
+    }
+    found
+}
+
+#[tokio::test]
+async fn every_operation_takes_a_small_multiple_of_its_size() {
+    if !in_own_process("table::costs::every_operation_takes_a_small_multiple_of_its_size") {
+        return;
+    }
+    let world = world().await;
+    let (filled, fillings, mut routes) = (filled(world).await, fillings(), routes(world).await);
+    let mut found = Vec::new();
+
+    // The table leaves this route out.
+    let hook = done(
+        &filled,
+        "ann",
+        "POST",
+        "/v1/rooms/den/incoming",
+        json!({"name": "costs"}),
+    )
+    .await;
+    let url = hook["url"].as_str().unwrap();
+    let post = Ask {
+        method: "POST".to_owned(),
+        target: url[url.find("/in/").unwrap()..].to_owned(),
+        headers: Vec::new(),
+        body: None,
+    };
+    found.extend(excesses(&filled, "/in/{token}", &post, Vec::new(), &fillings).await);
+
+    // The search index has threads of its own, so it comes last.
+    routes.sort_by_key(|route| route.pattern == "/v1/search");
+    for route in routes {
+        let node = Node::over(filled.replica.twin(), ApiConfig::default());
+        node.replica.admin.lock().unwrap().verification = Some(Verification {
+            index: 7,
+            revision: 3,
+            nodes: Vec::new(),
+        });
+        // The first request builds the document or the index, once for the life of a node.
+        if route.is_probe() {
+            excess(&node, &route.sound).await;
+        }
+        while route.pattern == "/v1/search" && node.get(&route.sound.target).await.json()["complete"] != true {}
+        for ask in [Some(route.sound.clone()), longer(&route)].iter().flatten() {
+            found.extend(excess(&node, ask).await);
+        }
+        // The routes under `/api` have the handlers of those under `/v1`.
+        if !route.pattern.starts_with("/api/") {
+            found.extend(excesses(&node, route.pattern, &route.sound, with_holes(&route), &fillings).await);
+        }
+    }
+    assert!(found.is_empty(), "{}", found.join("\n"));
+}
