@@ -9,6 +9,7 @@ use std::time::Duration;
 use jsonwebtoken::errors::Error;
 use jsonwebtoken::jwk::{AlgorithmParameters, Jwk, JwkSet, PublicKeyUse};
 use jsonwebtoken::{DecodingKey, Header};
+use quorate_client::secret;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -25,9 +26,12 @@ const KEPT_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 /// A token may name a key that is newer than the set. Whoever invents keys must not have the node ask all the time.
 const ASKED_EVERY: Duration = Duration::from_secs(10);
 const ASKED_WITHIN: Duration = Duration::from_secs(4);
+/// RFC 7518, section 3.2.
+const SECRET_BYTES_MIN: usize = 32;
 
 pub(super) enum Keys {
-    Secret(Result<DecodingKey, Error>),
+    /// As it was saved, and without what an editor may have added: the issuer may sign with either.
+    Secret(Result<Vec<DecodingKey>, Error>),
     Set(Arc<Kept>),
 }
 
@@ -50,7 +54,11 @@ struct Asked {
 impl Keys {
     pub(super) fn new(source: &KeySource) -> Self {
         match source {
-            KeySource::Secret(secret) => Keys::Secret(DecodingKey::from_secret(secret)),
+            KeySource::Secret(saved) => {
+                let bare = secret::without_additions(saved).filter(|bare| bare.len() >= SECRET_BYTES_MIN);
+                let both = [saved].into_iter().chain(&bare);
+                Keys::Secret(both.map(|bytes| DecodingKey::from_secret(bytes)).collect())
+            }
             elsewhere => Keys::Set(Arc::new(Kept {
                 source: elsewhere.clone(),
                 set: std::sync::Mutex::default(),
@@ -66,7 +74,7 @@ impl Keys {
         deadline: std::time::Instant,
     ) -> Result<Vec<DecodingKey>, String> {
         match self {
-            Keys::Secret(key) => Ok(vec![key.clone().map_err(|error| error.to_string())?]),
+            Keys::Secret(keys) => keys.clone().map_err(|error| error.to_string()),
             Keys::Set(kept) => {
                 let set = tokio::time::timeout_at(deadline.into(), kept.set_with(header.kid.as_deref()));
                 let set = set.await.map_err(|_| "they did not come in time".to_owned())??;
@@ -125,6 +133,8 @@ impl Kept {
                     *self.set.lock().expect("no holder of this lock panics") = new;
                 }
                 Err(error) => {
+                    // Whoever tries to sign in is told this, and the URL may hold a password.
+                    let error = secret::redact(&error).into_owned();
                     tracing::warn!(source = ?self.source, error, "failed to get the keys of an issuer");
                     asked.error = error;
                 }
@@ -143,7 +153,9 @@ impl Kept {
             KeySource::File(path) => read(path).await?,
             KeySource::Secret(_) => return Err("a secret is no set of keys".to_owned()),
         };
-        serde_json::from_slice(&bytes).map_err(|error| format!("this is no JSON Web Key Set: {error}"))
+        // The parser's own error would quote the file, which may be a secret that was named by mistake.
+        serde_json::from_slice(&secret::decoded(&bytes))
+            .map_err(|error| format!("this is no JSON Web Key Set (line {})", error.line()))
     }
 }
 

@@ -120,6 +120,9 @@ impl Issuers {
         for key in &fitting {
             match decode::<Map<String, Value>>(jwt, key, &validation) {
                 Ok(token) => return issuer.proven(&token.claims, SystemTime::now()),
+                Err(why) if matches!(why.kind(), ErrorKind::InvalidSignature) => error = refused(&why),
+                // This key fits, so the next one would only hide the cause.
+                Err(why) if matches!(issuer.keys, KeySource::Secret(_)) => return Err(refused(&why)),
                 Err(why) => error = refused(&why),
             }
         }
