@@ -48,7 +48,9 @@ impl Object {
 
     /// A stored value, if there is one.
     pub(crate) fn stored(self, name: &str, text: Option<&str>) -> Self {
-        match text.filter(|text| is_json(text)) {
+        // Released builds could store this key, and a client that uses `serde_json` would fail on the whole answer.
+        let is_readable = |text: &&str| is_json(text) && !text.contains(r#"{"$serde_json::private::RawValue""#);
+        match text.filter(is_readable) {
             Some(text) => self.written(name, text.as_bytes()),
             None => self,
         }

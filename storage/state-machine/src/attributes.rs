@@ -15,7 +15,7 @@ impl Command {
     /// JSON as commands carry it: keys sorted, no white space. None if it has more than `bytes_max` bytes in that form.
     /// The error says why the text is not JSON.
     pub fn canonical_json(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
-        canonical::of(text, bytes_max)
+        canonical::of_request(text, bytes_max)
     }
 }
 

@@ -13,16 +13,29 @@ const DEPTH_MAX: usize = 127;
 /// Integers of this length fit 64 bits, and are canonical as they stand.
 const PLAIN_DIGITS_MAX: usize = 18;
 /// `serde_json` reads an object that begins with this key as the JSON in the key's string. Released builds stored the result.
-const EMBEDDING_KEY: &[u8] = br#""$serde_json::private::RawValue""#;
-/// Each level takes a copy of the text and a stack of its own. More are refused.
-const EMBEDDINGS_MAX: u8 = 2;
+const EMBEDDING_KEY: &str = r#""$serde_json::private::RawValue""#;
+/// In a request. Each level takes a copy of the text and a stack of its own. Apply has no limit, because it must agree with
+/// the released builds on whatever they have put into the log.
+const EMBEDDINGS_MAX: usize = 2;
 /// Up to this length `serde_json` explains what is wrong with a text. It builds a tree for that.
 const EXPLAINED_BYTES_MAX: usize = 1 << 10;
 
 /// None if the canonical form has more than `bytes_max` bytes. A value past the limit is dropped at once. The rest of the
 /// text is still read, because a repeated key may replace that value.
 pub(super) fn of(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
-    rewrite(text, bytes_max, Some(EMBEDDINGS_MAX)).map_err(|Malformed(at)| explain(text, at))
+    rewrite(text, bytes_max, Some(usize::MAX)).map_err(|Malformed(at)| explain(text, at))
+}
+
+/// The same for a request. It refuses a result that still has [`EMBEDDING_KEY`], which a later patch could move to the front.
+pub(super) fn of_request(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
+    let canonical = rewrite(text, bytes_max, Some(EMBEDDINGS_MAX)).map_err(|Malformed(at)| explain(text, at))?;
+    match canonical
+        .as_ref()
+        .is_some_and(|text| text.contains(&format!("{EMBEDDING_KEY}:")))
+    {
+        true => Err(format!("the key {EMBEDDING_KEY} is reserved")),
+        false => Ok(canonical),
+    }
 }
 
 /// The same without a limit, and with [`EMBEDDING_KEY`] as an ordinary key.
@@ -38,7 +51,7 @@ fn explain(text: &str, at: usize) -> String {
     }
 }
 
-fn rewrite(text: &str, bytes_max: usize, embeddings_left: Option<u8>) -> Result<Option<String>, Malformed> {
+fn rewrite(text: &str, bytes_max: usize, embeddings_left: Option<usize>) -> Result<Option<String>, Malformed> {
     // Offsets have 32 bits, and a number may become five times as long.
     if text.len() > u32::MAX as usize / 5 {
         return Ok(None);
@@ -68,7 +81,7 @@ struct Rewriter<'a> {
     /// Of all objects that are open, the innermost last.
     members: Vec<Member>,
     bytes_max: usize,
-    embeddings_left: Option<u8>,
+    embeddings_left: Option<usize>,
 }
 
 /// Where `"key":value` lies in the output.
@@ -128,7 +141,7 @@ impl Rewriter<'_> {
                 let before = self.members[self.members.len() - 1].start;
                 is_sorted = is_sorted && compare_keys(&self.out, before, key as u32).is_lt();
             } else if let Some(left) = self.embeddings_left
-                && self.out[key..] == *EMBEDDING_KEY
+                && self.out[key..] == *EMBEDDING_KEY.as_bytes()
             {
                 return self.embedded(start, left);
             }
@@ -167,7 +180,7 @@ impl Rewriter<'_> {
     }
 
     /// The rest of an object that begins with [`EMBEDDING_KEY`].
-    fn embedded(&mut self, start: usize, left: u8) -> Result<bool, Malformed> {
+    fn embedded(&mut self, start: usize, left: usize) -> Result<bool, Malformed> {
         let at = self.at;
         self.expect(b':')?;
         self.out.truncate(start);

@@ -122,6 +122,17 @@ fn the_private_key_of_serde_json_is_read_as_the_tree_reads_it() {
     }
 }
 
+/// A released node can have put any depth into the log.
+#[test]
+fn apply_reads_that_key_at_any_depth_and_a_request_may_not_store_it() {
+    let embed = |text: String| format!(r#"{{"$serde_json::private::RawValue":{}}}"#, serde_json::json!(text));
+    let deep = (0..5).fold(r#"{"b":1,"a":2}"#.to_owned(), |text, _| embed(text));
+    assert_eq!(canonical_value(&deep).as_deref(), Ok(r#"{"a":2,"b":1}"#));
+    assert!(Command::canonical_json(&deep, 1000).is_err());
+    assert!(Command::canonical_json(r#"{"!":1,"$serde_json::private::RawValue":2}"#, 1000).is_err());
+    assert!(Command::canonical_json(r#"{"a":"$serde_json::private::RawValue"}"#, 1000).is_ok());
+}
+
 /// A merge that fails stops every node.
 #[test]
 fn attributes_that_a_patch_left_with_that_key_first_can_be_patched_again() {
