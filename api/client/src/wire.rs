@@ -46,7 +46,8 @@ macro_rules! word {
             fn try_from(word: String) -> Result<Self, String> {
                 match word.as_str() {
                     $($word => Ok(Self::$variant),)*
-                    _ => Err(format!("{word:?} is none of {}", [$($word),*].join(", "))),
+                    // Only its beginning, because the word may be as large as a whole request.
+                    _ => Err(format!("{:?} is none of {}", &word[..word.floor_char_boundary(64)], [$($word),*].join(", "))),
                 }
             }
         }

@@ -158,7 +158,10 @@ async fn post(call: Call) -> Result<Response, Problem> {
         redirect: false,
     };
     let Poster { room, name, caller, .. } = poster(&call, &token).await?;
+    // The request's first turn ended while it waited for the hook.
+    let turn = call.app.turns.take(call.body.len(), call.timeout()?).await?;
     let mut message = wire::Post::new(slack::text_of(&call.body)?);
+    drop(turn);
     message.attributes = Some([("incoming".to_owned(), name.into())].into_iter().collect());
     let envelope = Envelope {
         space: SpaceId::MAIN,

@@ -31,7 +31,7 @@ pub(crate) async fn peak_of<T>(work: impl Future<Output = T>) -> (T, usize) {
     let before = status_bytes("RssAnon:");
     std::fs::write("/proc/self/clear_refs", "5").unwrap();
     let done = work.await;
-    let peak = status_bytes("VmHWM:").saturating_sub(status_bytes("RssFile:"));
+    let peak = status_bytes("VmHWM:").saturating_sub(status_bytes("RssFile:") + status_bytes("RssShmem:"));
     (done, peak.saturating_sub(before))
 }
 

@@ -43,8 +43,29 @@ pub(super) fn of_jpeg(jpeg: &[u8], (width, height): Size) -> u64 {
             _ => {}
         }
     }
-    let keeps_samples = is_progressive || scan_components_min < components;
+    // Phones append a second JPEG with one component, such as a depth map. The decoder goes by the first scan.
+    let keeps_samples = is_progressive || first_scan_components(jpeg).unwrap_or(scan_components_min) < components;
     u64::from(keeps_samples) * 2 * samples + u64::from(width) * JPEG_COLUMN_BYTES + copied
+}
+
+/// None unless only well-formed segments of the usual kinds lead to the first scan.
+fn first_scan_components(jpeg: &[u8]) -> Option<u8> {
+    let mut rest = jpeg.strip_prefix(&[0xff, 0xd8])?;
+    loop {
+        match *rest {
+            [0xff, 0xda, _, _, count, ..] => return Some(count),
+            [
+                0xff,
+                0xc0..=0xc2 | 0xc4 | 0xdb | 0xdd | 0xe0..=0xef | 0xfe,
+                high,
+                low,
+                ..,
+            ] => {
+                rest = rest.get(2 + usize::from(u16::from_be_bytes([high, low]))..)?;
+            }
+            _ => return None,
+        }
+    }
 }
 
 /// None if the file is damaged.
@@ -111,5 +132,8 @@ mod tests {
         };
         let cost = |kind| of_jpeg(&[&frame(kind)[..], &[0xff, 0xda, 0, 12, 3]].concat(), (8160, 6120)) >> 20;
         assert_eq!((cost(0xc0), cost(0xc2)), (3, 147));
+        let scans = [0xff, 0xda, 0, 12, 3, 0xff, 0xd9, 0xff, 0xd8, 0xff, 0xda, 0, 8, 1];
+        let with_depth_map = [&[0xff, 0xd8], &frame(0xc0)[..], &scans].concat();
+        assert_eq!(of_jpeg(&with_depth_map, (8160, 6120)) >> 20, 3);
     }
 }

@@ -233,7 +233,10 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
         if route.is_probe() {
             excess(&node, &route.sound).await;
         }
-        while route.pattern == "/v1/search" && node.get(&route.sound.target).await.json()["complete"] != true {}
+        if route.pattern == "/v1/search" {
+            crate::caller::in_time(async { while node.get(&route.sound.target).await.json()["complete"] != true {} })
+                .await;
+        }
         for ask in [Some(route.sound.clone()), longer(&route)].iter().flatten() {
             found.extend(excess(&node, ask).await);
         }
