@@ -51,6 +51,10 @@ where
     if route == socket::ROUTE {
         socket::reveal_token(&mut parts.headers);
     }
+    let withdrawn = match rule {
+        Rule::Read => crate::revocation::withdrawn(&app, &parts.headers),
+        _ => None,
+    };
     let rate = user_rate::of(&app, &parts, route, rule).await;
     let mut attended = Attended::of(&parts, route, rule, rate);
     let request_id = attended.request_id();
@@ -83,7 +87,7 @@ where
     attended.rate = response.extensions_mut().remove().or(attended.rate);
     attended.finish(&app, response.headers_mut());
     attended.record(&app, response.status().as_u16(), started.elapsed());
-    response
+    crate::revocation::until(withdrawn, response)
 }
 
 /// Finds the request a place, reads its body and hands both on.

@@ -55,11 +55,12 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
         rate_key,
         request_id: call.request_id.clone(),
     };
+    let withdrawn = crate::revocation::withdrawn(&call.app, &call.parts.headers);
     // Both are there on every connection of HTTP/1.1; a router without sockets has neither.
     let extensions = &mut call.parts.extensions;
     if let (Some(connection), Some(upgrade)) = (extensions.get::<Upgrade>().cloned(), extensions.remove::<OnUpgrade>())
     {
-        connection.go_on_with(session.serve(upgrade, place));
+        connection.go_on_with(session.serve(upgrade, place, withdrawn));
     }
     let mut response = handshake.response();
     // Whatever stands between takes no answer of another connection for this one's.

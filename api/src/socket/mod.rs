@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt;
-use futures::future::OptionFuture;
+use futures::future::{BoxFuture, OptionFuture};
 use futures::stream::FuturesUnordered;
 use hyper::upgrade::OnUpgrade;
 use tokio::time::Instant;
@@ -45,7 +45,7 @@ const AT_WORK_BODIES_MAX: usize = 2;
 
 impl Session {
     /// Serves the socket until it ends. `place` is its own among the sockets of the node.
-    pub(crate) async fn serve(self, upgrade: OnUpgrade, place: Place) {
+    pub(crate) async fn serve(self, upgrade: OnUpgrade, place: Place, withdrawn: Option<BoxFuture<'static, ()>>) {
         let _place = place;
         let upgraded = match upgrade.await {
             Ok(upgraded) => upgraded,
@@ -56,7 +56,7 @@ impl Session {
         };
         let (app, request_id) = (Arc::clone(&self.app), self.request_id.clone());
         let mut line = Line::new(Arc::clone(&app), self.rate_key.clone(), upgraded);
-        let end = Arc::new(self).follow(&mut line).await;
+        let end = Arc::new(self).follow(&mut line, withdrawn).await;
         tracing::debug!(request_id, ?end, "a socket ends");
         if let Some(label) = end.label() {
             app.metrics.connections_cut.with_label_values(&[label]).inc();
@@ -67,7 +67,7 @@ impl Session {
         line.close(&end).await;
     }
 
-    async fn follow(self: Arc<Self>, line: &mut Line) -> End {
+    async fn follow(self: Arc<Self>, line: &mut Line, withdrawn: Option<BoxFuture<'static, ()>>) -> End {
         let limits = &self.app.limits;
         let bytes_max = AT_WORK_BODIES_MAX * limits.body_bytes_max;
         let mut bytes = 0;
@@ -78,7 +78,7 @@ impl Session {
         let mut news: OptionFuture<Coming> = None.into();
         let mut untold: VecDeque<String> = VecDeque::new();
         let mut shutdown = shutdown(&self.app);
-        let mut revoked = revoked(&self.app, &self.caller);
+        let mut revoked = withdrawn.unwrap_or_else(|| revoked(&self.app, &self.caller));
         line.say(&self.hello());
         let end = loop {
             while line.has_room()

@@ -9,6 +9,7 @@ use futures::future::join_all;
 use quorate_torture::cli;
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Answer, Call, Http, NoAnswer};
+use quorate_torture::stream::Stream;
 use quorate_torture::wait::eventually;
 use quorate_torture::workload::messages;
 use serde_json::json;
@@ -81,9 +82,20 @@ impl Site {
 
     /// With the clients' present files, on a new connection.
     async fn send(&self, id: u64, call: Call) -> Result<Answer, NoAnswer> {
-        let http = Http::trusting(Some(&self.file("ca.crt"))).unwrap();
-        let call = by(&fs::read_to_string(self.file("token")).unwrap(), call);
-        http.send(&self.cluster.node(id).url(), call).await
+        self.send_by(&fs::read_to_string(self.file("token")).unwrap(), id, call)
+            .await
+    }
+
+    /// A busy machine can make a handshake time out. That says nothing of certificates, so the call is repeated.
+    async fn send_by(&self, token: &str, id: u64, call: Call) -> Result<Answer, NoAnswer> {
+        let answered = eventually("the node answers in time", SOON, async || {
+            let http = Http::trusting(Some(&self.file("ca.crt"))).unwrap();
+            match http.send(&self.cluster.node(id).url(), by(token, call.clone())).await {
+                Err(NoAnswer::NotSent(error) | NoAnswer::Unknown(error)) if error.is_timeout() => Err(error),
+                other => Ok(other),
+            }
+        });
+        answered.await.unwrap()
     }
 
     /// No connection may fail and no token be refused. Only an election, which a busy machine can cause, repeats a send.
@@ -91,15 +103,19 @@ impl Site {
         let count = &self.acknowledged[id as usize - 1];
         let mut pace = tokio::time::interval(SEND_EVERY);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        while !stop.load(Ordering::Relaxed) {
+        loop {
             pace.tick().await;
             let name = format!("{id}-{}", count.load(Ordering::Relaxed));
             let call = Call::post(messages("hall"), &json!({ "text": name, "client_id": name }));
             let answer = self.send(id, call).await.unwrap();
             match answer.status {
                 200 | 201 => drop(count.fetch_add(1, Ordering::Relaxed)),
-                503 | 504 => {}
+                // It may have been stored, so it is repeated before the end.
+                503 | 504 => continue,
                 _ => panic!("node {id}: {answer}"),
+            }
+            if stop.load(Ordering::Relaxed) {
+                return;
             }
         }
     }
@@ -138,17 +154,13 @@ impl Site {
             // In place, as a shell writes: the file is empty for a moment.
             fs::write(self.file(&format!("token-{id}")), tokens.join("\n")).unwrap();
         }
-        let http = Http::trusting(Some(&self.file("ca.crt"))).unwrap();
         for id in NODES {
             let wanted = format!("quorate_tls_authorities{{port=\"peer\"}} {authorities}");
             self.wait_metrics(id, |all| all.contains(&wanted)).await;
             for token in [OLD, NEW] {
                 let wanted = if tokens.contains(&token) { 200 } else { 401 };
                 let has_status = async || {
-                    let answer = http
-                        .send(&self.cluster.node(id).url(), by(token, Call::get("/v1/me")))
-                        .await;
-                    let answer = answer.unwrap();
+                    let answer = self.send_by(token, id, Call::get("/v1/me")).await.unwrap();
                     (answer.status == wanted).then_some(()).ok_or(answer)
                 };
                 eventually("the node has read its tokens", SOON, has_status)
@@ -195,10 +207,29 @@ async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
         site.cert(&["--add-authority"]).await;
         site.distribute(2, &[OLD, NEW]).await;
         put(&site.file("token"), NEW);
+        let (http, url) = (site.cluster.http(), site.cluster.node(2).url());
+        let follow = async |token| {
+            let opened = eventually("the stream opens", SOON, async || {
+                match Stream::open(http, &url, by(token, Call::get("/v1/rooms/hall/stream"))).await {
+                    Ok(Ok(stream)) => Ok(stream),
+                    Ok(Err(refusal)) => Err(format!("{refusal:?}")),
+                    Err(error) => Err(format!("{error:?}")),
+                }
+            });
+            opened.await.unwrap()
+        };
+        let (mut old, mut new) = (follow(OLD).await, follow(NEW).await);
+        let old = tokio::spawn(async move { while old.next(SOON).await.unwrap().is_some() {} });
+        let new = tokio::spawn(async move { while new.next(SOON).await.unwrap().is_some() {} });
         site.renew(&[1]).await;
         site.renew(&[2, 3]).await;
         site.cert(&["--retire-authority"]).await;
         site.distribute(1, &[NEW]).await;
+        let ended = tokio::time::timeout(SOON, old).await;
+        ended.expect("the stream of the old token ends").unwrap();
+        site.served().await;
+        assert!(!new.is_finished(), "the stream of the new token goes on");
+        new.abort();
         stop.store(true, Ordering::Relaxed);
     };
     tokio::join!(join_all(NODES.map(|id| site.write(id, &stop))), change);
