@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
-use jiff::SignedDuration;
+use jiff::{Span, SpanRelativeTo};
 use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
 use object_store::client::{HttpError, HttpErrorKind};
 use object_store::path::Path;
@@ -61,7 +61,8 @@ impl Bucket {
         let is_plain = endpoint.is_some_and(|url| url.starts_with("http://"));
         let prefix = Path::parse(prefix.trim_end_matches('/'))
             .map_err(|error| Failure::Usage(format!("s3://{text}: {error}")))?;
-        let silence_max = match set("AWS_TIMEOUT").map(|time| time.parse::<SignedDuration>()) {
+        let duration = |time: String| time.parse::<Span>()?.to_duration(SpanRelativeTo::days_are_24_hours());
+        let silence_max = match set("AWS_TIMEOUT").map(duration) {
             None => SILENCE_MAX,
             Some(Ok(time)) if time.is_positive() => time.unsigned_abs(),
             Some(_) => return Err(Failure::Usage("AWS_TIMEOUT: expected a time such as 90s or 5m".into())),

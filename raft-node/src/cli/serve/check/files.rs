@@ -4,7 +4,7 @@
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom};
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
@@ -190,7 +190,7 @@ fn audit(path: &Path, data_dir: &Path, running: bool) -> anyhow::Result<()> {
 }
 
 fn key_set(path: &Path) -> Result<(), String> {
-    let set = serde_json::from_slice::<serde_json::Value>(&secret::read(path)?);
+    let set = serde_json::from_slice::<serde_json::Value>(&secret::decoded(&secret::read(path)?));
     match set.is_ok_and(|set| set["keys"].is_array()) {
         true => Ok(()),
         false => Err(format!(
@@ -206,7 +206,10 @@ fn is_locked(path: &Path) -> bool {
 }
 
 fn scratch() -> anyhow::Result<tempfile::TempDir> {
-    tempfile::tempdir().context("it was not tested: the check needs a temporary folder; name a writable one in TMPDIR")
+    let private = tempfile::Builder::new()
+        .permissions(fs::Permissions::from_mode(0o700))
+        .tempdir();
+    private.context("it was not tested: the check needs a temporary folder; name a writable one in TMPDIR")
 }
 
 /// The error about a copy, as one about the original.
