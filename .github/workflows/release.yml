@@ -64,4 +64,4 @@ jobs:
         run: |
           docker login "${IMAGE%%/*}" --username "$USER_NAME" --password-stdin <<<"$PASSWORD"
           docker buildx build --platform linux/amd64,linux/arm64 --file cluster-scripts/deploy/Dockerfile \
-              --tag "$IMAGE:${GITHUB_REF_NAME#v}" --push .
+              --build-arg PROGRAM=package --tag "$IMAGE:${GITHUB_REF_NAME#v}" --push .

@@ -1,14 +1,31 @@
-# A small image that runs as an ordinary user. It takes the program from `make package`:
-#   make package && docker build -f cluster-scripts/deploy/Dockerfile -t quorate .
+# A small image that runs as an ordinary user. In the root of the repository:
+#   docker build -f cluster-scripts/deploy/Dockerfile -t quorate .
+#
+# That compiles the program on the image's own Debian release, so the host's C library does not matter. With
+# `--build-arg PROGRAM=package` it takes the tarball of `make package` instead, which must come from Debian 12 or an older system.
 
-FROM debian:12-slim AS package
+ARG PROGRAM=source
+ARG RUST_IMAGE=rust:1.95-bookworm
+ARG BASE_IMAGE=debian:12-slim
+
+FROM ${RUST_IMAGE} AS source
+WORKDIR /source
+COPY . .
+RUN cluster-scripts/install-deps && cargo install --locked --path raft-node --root /program
+
+FROM ${BASE_IMAGE} AS package
 ARG TARGETARCH
 ADD dist/quorate-*-linux-${TARGETARCH}.tar.xz /package/
+RUN mv /package/* /program
 
-FROM debian:12-slim
+FROM ${PROGRAM} AS program
+
+FROM ${BASE_IMAGE}
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 10001 --user-group --home-dir /data quorate && install -d -o quorate -g quorate -m 700 /data
-COPY --from=package /package/*/bin/quorate /usr/local/bin/quorate
+COPY --from=program /program/bin/quorate /usr/local/bin/quorate
+# A program for a newer C library fails here, and not in the first container.
+RUN quorate version
 USER 10001:10001
 VOLUME /data
 ENV QUORATE_DATA_DIR=/data QUORATE_CLIENT_ADDR=0.0.0.0:7101 QUORATE_PEER_ADDR=0.0.0.0:7201 \

@@ -17,6 +17,7 @@ x-node: &node
       1=172.31.71.1:7201=http://172.31.71.1:7101,\
       2=172.31.71.2:7201=http://172.31.71.2:7101,\
       3=172.31.71.3:7201=http://172.31.71.3:7101"
+    QUORATE_REPLACE_IF_EMPTY: 'true'
     QUORATE_AUTH: 'on'
     QUORATE_ROOT_TOKEN: ${QUORATE_ROOT_TOKEN:?is made by the commands above}
     # For `quorate` in the container.

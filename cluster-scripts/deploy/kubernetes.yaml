@@ -4,9 +4,8 @@
 #   kubectl apply -f kubernetes.yaml
 #   kubectl exec quorate-1 -- quorate status
 #
-# Clients in the cluster find the nodes at http://quorate. If the disk of a node is lost, its id cannot be used again: delete
-# that pod's claim only after `quorate node replace`, and run the new node from a copy of the StatefulSet with another
-# name, `replicas: 1`, `ordinals: {start: 4}`, and QUORATE_JOIN instead of QUORATE_INITIAL_CLUSTER.
+# Clients in the cluster find the nodes at http://quorate. If the disk of a node is lost, delete its claim and its pod: the new
+# pod takes its place under a new node id (docs/operations/containers.md).
 
 apiVersion: v1
 kind: Service
@@ -51,7 +50,7 @@ metadata:
 spec:
   serviceName: quorate-nodes
   replicas: 3
-  # A node's id is its pod's number, and ids begin with 1.
+  # A node's first id is its pod's number, and ids begin with 1.
   ordinals: {start: 1}
   # At the first start they wait for each other.
   podManagementPolicy: Parallel
@@ -74,6 +73,8 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # Else a control-plane machine, on which no pod may run, counts as an empty place, and the third pod on two workers waits.
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: quorate}
       containers:
@@ -91,6 +92,7 @@ spec:
                 1=quorate-1.quorate-nodes:7201=http://quorate-1.quorate-nodes:7101,\
                 2=quorate-2.quorate-nodes:7201=http://quorate-2.quorate-nodes:7101,\
                 3=quorate-3.quorate-nodes:7201=http://quorate-3.quorate-nodes:7101"
+            - {name: QUORATE_REPLACE_IF_EMPTY, value: 'true'}
             - {name: QUORATE_AUTH, value: 'on'}
             - name: QUORATE_ROOT_TOKEN
               valueFrom: &root-token

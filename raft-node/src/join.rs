@@ -21,6 +21,8 @@ use crate::start::OnClusterId;
 use crate::trust::trust;
 
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// Then the node logs why it waits, and asks again.
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const SAY_AFTER: Duration = Duration::from_secs(5);
 
 /// `token`: root's, where the cluster enforces accounts. Returns when the cluster has taken this node in, or when there is nothing to do. An error means that
@@ -62,15 +64,22 @@ pub(crate) async fn join_as<S: StateStore>(
     {
         return Ok(());
     }
-    let client = client(endpoints, token, tls).context("join")?;
+    let mut endpoints = endpoints.to_vec();
+    let mut asked = client(&endpoints, token.clone(), tls).context("join")?;
     let mut said = None::<Instant>;
     loop {
         if core.stopping.is_cancelled() || core.book.has_members() {
             return Ok(());
         }
-        let detail = match ask(joining, &core, &client, &own, &on_cluster_id).await? {
+        let detail = match ask(joining, &core, &asked, &own, &on_cluster_id).await? {
             Asked::Under(detail) => detail,
             Asked::Later(reason) => reason,
+            // That node may be waiting to join too.
+            Asked::NoCluster => {
+                endpoints.rotate_left(1);
+                asked = client(&endpoints, token.clone(), tls).context("join")?;
+                "the node that answered belongs to no cluster yet".to_owned()
+            }
         };
         if said.is_none_or(|said| said.elapsed() >= SAY_AFTER) {
             tracing::info!(?endpoints, %detail, "joining the cluster");
@@ -90,6 +99,7 @@ pub(crate) async fn join_as<S: StateStore>(
 pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Client> {
     let options = Options {
         token,
+        deadline: ANSWER_WITHIN,
         ..Options::default()
     };
     Ok(match endpoints.iter().any(|url| is_encrypted(url)) {
@@ -102,6 +112,8 @@ enum Asked {
     /// The cluster is about it.
     Under(String),
     Later(String),
+    /// The node that answered has an empty directory.
+    NoCluster,
 }
 
 async fn ask<S: StateStore>(
@@ -115,8 +127,8 @@ async fn ask<S: StateStore>(
         Ok(cluster) => cluster,
         Err(error) => return Ok(Asked::Later(error.to_string())),
     };
-    if cluster.cluster_id.is_empty() {
-        return Ok(Asked::Later("the cluster is not initialised yet".to_owned()));
+    if cluster.cluster_id.is_empty() || cluster.nodes.is_empty() {
+        return Ok(Asked::NoCluster);
     }
     match core.book.cluster_id() {
         Some(known) if known != cluster.cluster_id => bail!(

@@ -50,6 +50,7 @@ pub mod read_index;
 pub mod recovery;
 mod refusal;
 pub mod reports;
+pub mod root_token_metrics;
 pub mod round_trips;
 pub mod runtime;
 mod search;

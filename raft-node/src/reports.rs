@@ -170,8 +170,11 @@ impl<S: StateStore> NodeCore<S> {
                 self.time.measured(peer, report.wall_ms, sent);
                 Some(report)
             }
-            // Only this connection, unlike `Pool::call`: writes that wait for a slow leader must not fail by a report.
-            Err(CallError::Timeout(_)) if connection.silent_for() >= SILENCE_MAX => {
+            // The next election must not find a dead connection between followers. Those of the leader are left to
+            // heartbeats and reads, which end all of them together (see `Pool::call`).
+            Err(CallError::Timeout(_))
+                if connection.silent_for() >= SILENCE_MAX && !self.leads() && self.leader_hint() != Some(peer) =>
+            {
                 connection.hang_up();
                 None
             }

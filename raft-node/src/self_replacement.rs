@@ -3,11 +3,12 @@
 //!
 //! The node only asks. The leader makes the change as for `quorate node replace`: with a majority, and one at a time.
 
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use quorate_client::wire::Cluster;
-use quorate_storage::node_dir::DirAtRest;
+use quorate_storage::node_dir::{DirAtRest, NodeDir};
 
 use crate::config::Config;
 use crate::join::client;
@@ -16,37 +17,63 @@ use crate::join::client;
 const ID_STEP: u64 = 100;
 /// At the first start of a cluster nobody answers, and the node must go on to start.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+/// A file in the data directory: the cluster has refused the node's id at its last start.
+const ID_REFUSED: &str = "ID_REFUSED";
 
 /// Gives the configuration the id that the node has to take, and makes the node join if that is a new one.
 ///
-/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, and it asks again at
-/// its next start.
+/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`note_end`] marks its
+/// directory, and the next start takes a new id. Without that mark a directory keeps its id: it may be that of a member
+/// which has not heard from its leader yet.
 pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     check(&config)?;
     let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
     let others: Vec<String> = others.map(|member| member.client_url.clone()).collect();
-    let held = DirAtRest::hold(&config.data_dir)?;
-    let id = match &held {
-        Some(held) if is_successor(held.identity.node_id, config.id) => held.identity.node_id,
-        Some(held) if !held.is_unused() => return Ok(config),
-        _ => {
-            let Some(member) = member_at_own_address(&config, &others).await? else {
-                return Ok(config);
-            };
-            held.map(DirAtRest::clear_unused).transpose()?;
-            let id = config.id + (member.saturating_sub(config.id) / ID_STEP + 1) * ID_STEP;
-            tracing::warn!(
-                member,
-                id,
-                "the data directory is empty, so this node replaces the member at its address"
-            );
-            id
+    let mark = config.data_dir.join(ID_REFUSED);
+    let (mut refused, mut is_empty) = (None, true);
+    if let Some(held) = DirAtRest::hold(&config.data_dir)? {
+        let id = held.identity.node_id;
+        is_empty = mark.exists() && held.clear_if_empty()?;
+        refused = is_empty.then_some(id);
+    }
+    if mark.exists() {
+        std::fs::remove_file(&mark).with_context(|| format!("failed to remove {}", mark.display()))?;
+    }
+    let id = match is_empty {
+        true => {
+            let spent = member_at_own_address(&config, &others).await?.max(refused);
+            spent.map(|spent| config.id + (spent.saturating_sub(config.id) / ID_STEP + 1) * ID_STEP)
         }
+        false => successor_in_directory(&config),
     };
-    config.id = id;
-    config.join = others;
-    config.initial_cluster.clear();
+    if let Some(id) = id {
+        tracing::warn!(
+            configured = config.id,
+            id,
+            "this node has a new id, because its data directory was found empty"
+        );
+        config.id = id;
+        config.join = others;
+        config.initial_cluster.clear();
+    }
     Ok(config)
+}
+
+/// Marks the directory if the node has ended because the cluster refuses its id, and adds that to the error.
+pub(crate) fn note_end(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
+    let reason = error.to_string();
+    if !refuses_id(&reason) {
+        return error;
+    }
+    match std::fs::write(data_dir.join(ID_REFUSED), reason) {
+        Ok(()) => error.context("start this node again: if its directory holds no data, it then takes a new id"),
+        Err(cause) => error.context(format!("failed to note that this node needs a new id: {cause}")),
+    }
+}
+
+/// The reasons for a node's end are only text, and some of it comes from a peer.
+fn refuses_id(reason: &str) -> bool {
+    reason.contains("is not the one that the cluster knows") || reason.contains("was removed from")
 }
 
 /// Whether the setting can be used with these other settings.
@@ -62,8 +89,9 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn is_successor(id: u64, configured: u64) -> bool {
-    id > configured && (id - configured).is_multiple_of(ID_STEP)
+/// The id that an earlier start took in place of the configured one, if the data directory has such an id.
+pub fn successor_in_directory(config: &Config) -> Option<u64> {
+    NodeDir::node_id_in(&config.data_dir).filter(|id| *id > config.id && (id - config.id).is_multiple_of(ID_STEP))
 }
 
 /// The greatest id that the cluster has at this node's peer address. None also if no cluster answers.
@@ -80,12 +108,28 @@ async fn member_at_own_address(config: &Config, urls: &[String]) -> anyhow::Resu
     Ok(at_own_address.map(|member| member.id).max())
 }
 
-/// The other members at this peer address: the voter, and a learner that was to replace it and has lost its disk too.
+/// The other members at this peer address: the voter, and a learner that was to replace it and no longer answers.
 pub(crate) fn predecessors(cluster: &Cluster, id: u64, peer_addr: &str) -> (Option<u64>, Option<u64>) {
-    let with_role = |role: &str| {
-        let mut nodes = cluster.nodes.iter();
-        let found = nodes.find(|node| node.id != id && node.peer_addr == peer_addr && node.role == role);
-        found.map(|node| node.id)
+    let others = || {
+        cluster
+            .nodes
+            .iter()
+            .filter(|node| node.id != id && node.peer_addr == peer_addr)
     };
-    (with_role("voter"), with_role("learner"))
+    let voter = others().find(|node| node.role == "voter");
+    let learner = others().find(|node| node.role == "learner" && node.state == "unreachable");
+    (voter.map(|node| node.id), learner.map(|node| node.id))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::bootstrap::wiped_message;
+    use crate::following::removed_message;
+
+    #[test]
+    fn only_a_refused_id_marks_the_directory() {
+        assert!(refuses_id(&wiped_message(2, 20, 1, 21)) && refuses_id(&removed_message(2, 1)));
+        assert!(!refuses_id("failed to listen on the peer address"));
+    }
 }

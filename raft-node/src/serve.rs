@@ -67,7 +67,9 @@ pub async fn run_replacing_if_empty(
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
 ) -> anyhow::Result<()> {
     let config = self_replacement::choose_id(config).await?;
-    run_as(Joining::AtOwnAddress, config, lines_dropped).await
+    let data_dir = config.data_dir.clone();
+    let ended = run_as(Joining::AtOwnAddress, config, lines_dropped).await;
+    ended.map_err(|error| self_replacement::note_end(&data_dir, error))
 }
 
 async fn run_as(

@@ -5,7 +5,7 @@ use quorate_api::Limits;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::config::Config;
-use crate::descriptors;
+use crate::{descriptors, root_token_metrics};
 
 pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Result<()> {
     let opts = Opts::new(
@@ -17,6 +17,7 @@ pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Resu
         settings.with_label_values(&[name, &value]).set(1);
     }
     registry.register(Box::new(settings))?;
+    root_token_metrics::register(registry)?;
 
     for (name, help, value) in [
         (

@@ -118,6 +118,11 @@ impl NodeDir {
         })
     }
 
+    /// Whose directory this is. None if that cannot be read. It needs no lock and changes nothing.
+    pub fn node_id_in(dir: &Path) -> Option<u64> {
+        small_file::read(&identity_path(dir)).ok()??.get("node")?.parse().ok()
+    }
+
     pub fn identity(&self) -> Identity {
         self.lock_identity().clone()
     }

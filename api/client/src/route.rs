@@ -247,6 +247,7 @@ mod tests {
                 last_log: 0,
                 applied: 0,
                 lag: 0,
+                problem: None,
             })
             .collect();
         Cluster {

@@ -3,16 +3,19 @@
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use quorate_client::wire;
+use quorate_state_machine::Code;
 use quorate_state_machine::audit::{About, Deed};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Table;
 use crate::checks;
-use crate::header_names::X_LEVEL;
+use crate::header_names::{X_FOR_NODE, X_LEVEL};
 use crate::operation::Operation;
-use crate::problem::Problem;
-use crate::replica::{Change, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, NodeHash, RaftState, Verification};
+use crate::problem::{Kind, Problem};
+use crate::replica::{
+    Change, ChangeKind, ChangeStep, ClusterNode, ClusterStatus, NodeHash, RaftState, Replica, Verification,
+};
 use crate::reply::{self, With};
 use crate::request::Call;
 
@@ -43,6 +46,7 @@ pub(super) fn routes(table: Table) -> Table {
             .optional_json::<Nothing>()
             .admin()
             .without_redirect()
+            .errors(&[Kind::Refused(Code::NotFound)])
             .answers::<Nothing>(202),
             snapshot,
         )
@@ -62,7 +66,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let intent = call.read_intent(&params)?.authenticated(&call).await?;
     let cluster = call.app.replica.cluster(intent.options.deadline).await;
-    let response = reply::json(StatusCode::OK, &shown_cluster(cluster))?;
+    let response = reply::json(StatusCode::OK, &shown_cluster(cluster, &*call.app.replica))?;
     Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))
 }
 
@@ -87,6 +91,17 @@ pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
     let Nothing {} = call.json_or_default()?;
     let intent = call.admin_intent(&call.params()?)?;
     call.check_admin(&intent, None).await?;
+    // A client behind a load balancer repeats the request until it reaches the node that it means.
+    let node = call.app.replica.status().node;
+    if call
+        .parts
+        .headers
+        .get(X_FOR_NODE)
+        .is_some_and(|meant| *meant != node.to_string())
+    {
+        let detail = format!("this is node {node}, not the node that X-Quorate-For-Node names");
+        return Err(Problem::new(Kind::Refused(Code::NotFound), detail));
+    }
     call.administer(intent.deadline, call.app.replica.take_snapshot())
         .await?;
     reply::json(StatusCode::ACCEPTED, &Nothing {})
@@ -105,11 +120,12 @@ pub(super) async fn verify(call: Call) -> Result<Response, Problem> {
     Ok(response.with(X_LEVEL, HeaderValue::from_static("linearizable")))
 }
 
-fn shown_cluster(cluster: ClusterStatus) -> wire::Cluster {
+fn shown_cluster(cluster: ClusterStatus, replica: &dyn Replica) -> wire::Cluster {
+    let node = |node: ClusterNode| cluster_node(replica.node_problem(node.id), node);
     wire::Cluster {
         cluster_id: cluster.cluster_id,
         version: cluster.version,
-        nodes: cluster.nodes.into_iter().map(cluster_node).collect(),
+        nodes: cluster.nodes.into_iter().map(node).collect(),
         leader: cluster.leader,
         term: cluster.term,
         failures_tolerated: cluster.failures_tolerated,
@@ -117,7 +133,7 @@ fn shown_cluster(cluster: ClusterStatus) -> wire::Cluster {
     }
 }
 
-fn cluster_node(node: ClusterNode) -> wire::ClusterNode {
+fn cluster_node(problem: Option<String>, node: ClusterNode) -> wire::ClusterNode {
     wire::ClusterNode {
         id: node.id,
         client_url: node.client_url,
@@ -127,6 +143,7 @@ fn cluster_node(node: ClusterNode) -> wire::ClusterNode {
         last_log: node.last_log,
         applied: node.applied,
         lag: node.lag,
+        problem,
     }
 }
 

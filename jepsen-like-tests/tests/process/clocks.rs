@@ -37,7 +37,7 @@ async fn a_leader_whose_clock_jumps_stamps_the_time_of_the_others() {
         .unwrap();
         send().await;
     }
-    // Two clocks are left, and they disagree.
+    // The clock of a node that is down still counts.
     cluster.kill(cluster.others(leader)[0]).await.unwrap();
     send().await;
     eventually("the node warns of its clock", SOON, async || {

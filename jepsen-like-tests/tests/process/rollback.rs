@@ -101,6 +101,10 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
     .await
     .unwrap();
 
+    let status = cli::run(cluster.cli(&["status"]), SOON).await.unwrap();
+    let line = format!("node {stale}: it is refused and must be replaced");
+    assert!(status.stdout.contains(&line), "{}", status.stdout);
+
     // No node that knows is running now.
     cluster.kill(*leader).await.unwrap();
     cluster.restart(*stale).unwrap();
@@ -138,12 +142,18 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
         away,
         ..
     } = &scene;
+    let term = async |id| cluster.membership(id).await.unwrap()["term"].as_u64().unwrap();
+    let old_term = term(*leader).await;
     cluster.terminate(*leader, SOON).await.unwrap();
     scene.start_on_copy();
     // It may have stored a note since the copy was made, or none at all.
     let _ = std::fs::remove_file(cluster.node(*away).data().join("PEERS"));
     cluster.restart(*away).unwrap();
     cluster.wait_ready(&[*stale, *away]).await.unwrap();
+    // In an earlier term than the old leader's, the node on the copy would be the one that is refused.
+    while term(*stale).await <= old_term {
+        cluster.transfer(*stale, None).await.unwrap();
+    }
     // More than were lost, so that the new log is the longer one.
     for _ in 0..2 * SENT {
         cluster.wait_writable(*away, "hall").await.unwrap();
@@ -164,6 +174,7 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
     let recover = cluster.bare_cli(&["recover", from, "--into", into, "--accept-data-loss"]);
     let recovered = cli::run(recover, SOON).await.unwrap();
     assert_eq!(recovered.code, Some(0), "{}", recovered.stderr);
+    assert!(recovered.stderr.contains("leave the other nodes as they are"));
     let (_alone, url) = start_elsewhere(cluster, *leader, &new, "");
     let room = eventually("the recovered node answers", SOON, async || {
         let answer = cluster.http().send(&url, Call::get("/v1/rooms/hall")).await?;

@@ -63,6 +63,11 @@ impl Failure {
         Self::No(503, "unavailable", why)
     }
 
+    /// The cluster answers, but something in it is wrong.
+    pub(crate) fn unhealthy(why: String) -> Self {
+        Self::No(503, "unhealthy", why)
+    }
+
     pub(crate) fn not_found(why: String) -> Self {
         Self::No(404, "not_found", why)
     }

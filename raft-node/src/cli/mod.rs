@@ -7,6 +7,7 @@ mod bench;
 mod cert;
 mod changes;
 mod consumer;
+mod doctor;
 mod edit;
 mod elect;
 mod exit;
@@ -125,7 +126,7 @@ pub(crate) struct Global {
         value_name = "USER"
     )]
     acting: Option<String>,
-    /// Give up after so long, failover and retries included: 10, 2.5, 500ms or 1m [default: 30; status 5; import, export 120; node add, node replace 600]
+    /// Give up after so long, failover and retries included: 10, 2.5, 500ms or 1m [default: 30; status, doctor 5; import, export 120; node add, node replace 600]
     #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
     timeout: Option<Duration>,
     /// A session's token, from `quorate login`, or the administrator's
@@ -152,6 +153,8 @@ enum Command {
     Serve(Box<serve::Serve>),
     /// Show the cluster: its nodes, its leader, how far each is
     Status(status::Status),
+    /// Ask all nodes, and say what is wrong and what to do
+    Doctor(doctor::Doctor),
     /// List, add, replace and remove nodes, hand leadership over, take snapshots
     #[command(subcommand)]
     Node(node::Node),
@@ -295,6 +298,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
             let timeout = global.timeout;
             block_on(status.run(global.client(Duration::from_secs(5))?, timeout, output))
         }
+        Command::Doctor(doctor) => block_on(doctor.run(global.client(Duration::from_secs(5))?, output)),
         Command::Node(node) => {
             if global.idempotency_key.is_some() {
                 return Err(Failure::Usage(

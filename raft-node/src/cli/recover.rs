@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use jiff::Timestamp;
 use quorate_storage::log::LogId;
+use quorate_storage::node_dir::NodeDir;
 use raft_node::recovery::{Survivor, recover};
 use serde::Serialize;
 
@@ -89,10 +90,20 @@ impl Recover {
             .iter()
             .max_by_key(|survivor| (survivor.last, survivor.led()))
             .expect("clap asks for one");
+        let mut startable = survivors.len();
+        for survivor in survivors.iter().filter(|survivor| is_refused(survivor)) {
+            startable -= 1;
+            let text = format!(
+                "node {} is refused, and cannot start. If its cluster still serves, leave the other nodes as they are, and use \
+                 the recovered directory only for a separate node from which you export the lost writes",
+                survivor.node
+            );
+            output.warn("refused", &text);
+        }
         let mut report = Report {
             directories: survivors.iter().map(found).collect(),
             best: best.dir.display().to_string(),
-            unknown: unknown(best, survivors.len()),
+            unknown: unknown(best, startable),
             recovered: None,
         };
         if let Some(into) = &self.into {
@@ -103,10 +114,9 @@ impl Recover {
                     "nothing was done. If you accept that, repeat the command with --accept-data-loss".into(),
                 ));
             }
-            if survivors.len() >= best.quorum() && best.voters.len() > 1 {
+            if startable >= best.quorum() && best.voters.len() > 1 {
                 return Err(Failure::conflict(format!(
-                    "{} of {} nodes are left, which is a majority: start them, and nothing is lost",
-                    survivors.len(),
+                    "{startable} of {} nodes are left, which is a majority: start them, and nothing is lost",
                     best.voters.len()
                 )));
             }
@@ -136,6 +146,10 @@ impl Recover {
             _ => printed,
         }
     }
+}
+
+fn is_refused(survivor: &Survivor) -> bool {
+    !matches!(NodeDir::refusal_in(&survivor.dir), Ok(None))
 }
 
 fn check_same_cluster(survivors: &[Survivor]) -> Result<(), Failure> {
@@ -180,7 +194,7 @@ fn unknown(best: &Survivor, left: usize) -> Vec<String> {
         || format!("entry {}", shown(best.last)),
         |time| format!("entry {}, written at {time}", shown(best.last)),
     );
-    if voters > 1 {
+    if voters > 1 && !is_refused(best) {
         // The others may be on machines that this command cannot see.
         unknown.push(format!(
             "if {quorum} of the nodes {:?} can still start with their data directories, start them instead: then nothing is lost",

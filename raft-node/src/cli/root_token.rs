@@ -108,7 +108,12 @@ impl Watch {
     }
 
     fn look(&mut self) {
-        let reading = read(&self.path);
+        // Else a token that was commented out would count with its `#`.
+        let is_comment = |token: &RootToken| token.text().starts_with('#') && !self.root.accepts(token.text());
+        let reading = read(&self.path).and_then(|tokens| match tokens.iter().any(is_comment) {
+            true => Err("its only line is a comment".to_owned()),
+            false => Ok(tokens),
+        });
         let is_steady = self.last.replace(reading.clone()).as_ref() == Some(&reading);
         if !is_steady || self.settled.as_ref() == Some(&reading) {
             return;
@@ -123,13 +128,19 @@ impl Watch {
                 "the root token's file cannot be used: the earlier tokens still count"
             ),
         }
+        raft_node::root_token_metrics::set(reading.as_ref().ok().map(Vec::len));
         self.settled = Some(reading);
     }
 }
 
-/// A file that others than its owner can read is a secret no more.
+/// Warns of a token that looks like a comment, and of a file that others than its owner can read.
 pub(super) fn advice(file: &Path) -> Option<String> {
-    let mode = std::fs::metadata(file).ok()?.permissions().mode();
+    let metadata = std::fs::metadata(file).ok()?;
+    // A pipe gives its content only once.
+    if metadata.is_file() && read(file).is_ok_and(|tokens| tokens[0].text().starts_with('#')) {
+        return Some("root-token-file: its only line begins with #, and counts as the token with that #".to_owned());
+    }
+    let mode = metadata.permissions().mode();
     (mode & 0o077 != 0).then(|| {
         format!(
             "root-token-file: {} can be read by others than its owner (mode {:o}): chmod 600",
@@ -144,6 +155,17 @@ mod tests {
     use super::*;
 
     const TOKEN: &str = "0123456789abcdef0123456789abcdef";
+
+    #[test]
+    fn a_token_that_is_commented_out_does_not_count_with_its_mark() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, format!("#{TOKEN}\n")).expect("it is writable");
+        let root = RootToken::new(TOKEN).expect("a token");
+        let mut watch = Watch::new(file.path().to_owned(), root.clone());
+        (0..3).for_each(|_| watch.look());
+        assert!(root.accepts(TOKEN) && !root.accepts(&format!("#{TOKEN}")));
+        assert!(advice(file.path()).is_some_and(|advice| advice.contains("begins with #")));
+    }
 
     #[test]
     fn the_file_goes_before_the_variable() {

@@ -17,6 +17,7 @@ use quorate_state_machine::VERSION_MAX;
 use quorate_storage::state::BLOCK_CACHE_BYTES;
 use raft_node::audit::Target;
 use raft_node::config::{self, Config, InvalidConfig, PeerFiles, ROUND_TRIP_MS_MAX, Timers, Tls};
+use raft_node::self_replacement;
 use serde::Deserialize;
 
 use super::exit::Failure;
@@ -141,6 +142,10 @@ struct Settings {
     #[arg(long, env = "QUORATE_INSECURE_LISTEN", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     insecure_listen: Option<bool>,
+    /// With an empty data directory, replace the member at this node's address under a new id: for pods that lose their disk
+    #[arg(long, env = "QUORATE_REPLACE_IF_EMPTY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
+          default_missing_value = "true")]
+    replace_if_empty: Option<bool>,
     /// `on`: whoever has no token is refused. `open`: anyone is who he says, and listens on loopback [default: open]
     #[arg(long, env = "QUORATE_AUTH", value_enum)]
     auth: Option<Auth>,
@@ -235,15 +240,22 @@ impl Serve {
             .worker_threads
             .map_or_else(worker_threads_default, NonZeroU8::get);
         let token_file = settings.root_token_file.clone();
+        let replace_if_empty = settings.replace_if_empty.unwrap_or(false);
         let mut config = settings
             .into_config()
             .map_err(|error| Failure::Usage(secret::redact_quoted(&error.0)))?;
         config.tls.ca_file = ca_file;
+        if replace_if_empty {
+            self_replacement::check(&config).map_err(|error| Failure::Usage(error.to_string()))?;
+        }
         let mut advice = config.advice();
         advice.extend(token_file.as_deref().and_then(root_token::advice));
         advice.extend(issuers::advice(&config.accounts.issuers));
         if self.check {
             logging::parse_filter(filter.as_deref()).map_err(Failure::Usage)?;
+            if replace_if_empty {
+                config.id = self_replacement::successor_in_directory(&config).unwrap_or(config.id);
+            }
             return check::run(&config, advice, output);
         }
         let logging = Logging::start(format, filter.as_deref())?;
@@ -260,9 +272,12 @@ impl Serve {
             .map_err(Failure::local)?;
         // The runtime is dropped before the process ends: a thread that still works in RocksDB while the
         // process's statics are taken down aborts it.
-        runtime
-            .block_on(raft_node::serve::run(config, logging.count_dropped()))
-            .map_err(Failure::Local)
+        let dropped = logging.count_dropped();
+        match replace_if_empty {
+            true => runtime.block_on(raft_node::serve::run_replacing_if_empty(config, dropped)),
+            false => runtime.block_on(raft_node::serve::run(config, dropped)),
+        }
+        .map_err(Failure::Local)
     }
 }
 
@@ -304,6 +319,7 @@ impl Settings {
             worker_threads: self.worker_threads.or(other.worker_threads),
             cluster_version_max: self.cluster_version_max.or(other.cluster_version_max),
             insecure_listen: self.insecure_listen.or(other.insecure_listen),
+            replace_if_empty: self.replace_if_empty.or(other.replace_if_empty),
             auth: self.auth.or(other.auth),
             root_token_file: self.root_token_file.or(other.root_token_file),
             sign_up: self.sign_up.or(other.sign_up),
@@ -683,7 +699,7 @@ mod tests {
              heartbeat_interval_ms = 1\nelection_timeout_min_ms = 2\nelection_timeout_max_ms = 3\n\
              user_rate_limit = 4\nuser_rate_burst = 5\nfile_bytes_max = 6\nfile_quota = 7\n\
              search = \"off\"\n\
-             cluster_version_max = 1\ninsecure_listen = true\nlog_format = \"json\"\nauth = \"on\"\n\
+             cluster_version_max = 1\ninsecure_listen = true\nreplace_if_empty = true\nlog_format = \"json\"\nauth = \"on\"\n\
              root_token_file = \"t\"\nsession_ttl = \"1d\"\nlog_filter = \"debug\"\nworker_threads = 6\n\
              block_cache_bytes = 7\njoin = \"j\"\nlog_bytes_max = 8\nlog_age_max_s = 9\ndisk_free_min = 10\n\
              verify_interval_s = 11\njournal_age_max_s = 12\njournal_changes_max = 13\ntrusted_proxy = [\"p\"]\n\

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use quorate_client::Client;
-use quorate_client::wire::{ChangeStep, Cluster};
+use quorate_client::wire::{ChangeStep, Cluster, ClusterNode};
 
 use super::exit::Failure;
 use super::output::{Format, Output, visible};
@@ -39,7 +39,7 @@ impl Status {
 }
 
 /// The cluster as a node sees it. One that has just started knows from the others who leads, and some moments later by itself.
-async fn settled(client: &Client) -> Result<Cluster, Failure> {
+pub(super) async fn settled(client: &Client) -> Result<Cluster, Failure> {
     let until = Instant::now() + SETTLED_WITHIN;
     loop {
         let cluster = client.cluster().await?;
@@ -56,7 +56,7 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
     node::table(cluster, &cluster.nodes, output)?;
     let people = output.format() == Format::Table;
     if people {
-        output.value(&(), || changes(cluster))?;
+        output.value(&(), || problems(cluster) + &changes(cluster))?;
     }
     let Some(leader) = cluster.leader else {
         return Err(Failure::no_leader("the cluster has no leader now".into()));
@@ -75,6 +75,12 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
         })?;
     }
     Ok(())
+}
+
+/// A line for each node that is not current.
+fn problems(cluster: &Cluster) -> String {
+    let line = |node: &ClusterNode| Some(format!("\nnode {}: {}", node.id, visible(node.problem.as_ref()?)));
+    cluster.nodes.iter().filter_map(line).collect()
 }
 
 /// Those that are under way or have failed, below an empty line; nothing where there are none.

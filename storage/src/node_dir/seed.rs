@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 
 use super::{Identity, NodeDir, load_identity, lock, save_identity};
 use crate::error::OpenError;
+use crate::log::{LogState, look_at_log};
 use crate::small_file;
+use crate::state::look_at_state;
 
 /// The version of directories that have a seed: builds that do not know of it would begin a cluster in which only one node
 /// has the data.
@@ -204,23 +206,28 @@ impl DirAtRest {
         }))
     }
 
-    /// A node was started on it, but never became part of a cluster, and it holds no backup.
-    pub fn is_unused(&self) -> bool {
-        self.identity.cluster_id.is_none() && self.identity.seed.is_none()
-    }
-
-    /// Removes the stores and the identity of an unused directory, so that a node with any id can take it.
-    pub fn clear_unused(self) -> std::io::Result<()> {
-        assert!(self.is_unused(), "only an unused directory may be cleared");
-        match fs::remove_file(self.dir.join("log.mark")) {
-            Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
-            _ => {}
+    /// If the node has never stored an entry or a vote, this removes its stores and its identity, so that a node with any id
+    /// can take the directory. False: it has data, and nothing was changed.
+    pub fn clear_if_empty(self) -> Result<bool, OpenError> {
+        let log = look_at_log(&self.log_dir(), 0, &mut |_| {})?;
+        let applied = look_at_state(&self.state_dir(), |_, applied| applied.last)?.flatten();
+        if self.identity.seed.is_some() || log.state != LogState::default() || applied.is_some() {
+            return Ok(false);
         }
-        small_file::remove_tree(&self.log_dir())?;
-        small_file::remove_tree(&self.state_dir())?;
-        // Last, because a directory with data and without an identity is refused.
-        small_file::sync_dir(&self.dir)?;
-        fs::remove_file(self.dir.join("IDENTITY"))
+        drop(log);
+        let clear = || {
+            match fs::remove_file(self.dir.join("log.mark")) {
+                Err(error) if error.kind() != std::io::ErrorKind::NotFound => return Err(error),
+                _ => {}
+            }
+            small_file::remove_tree(&self.log_dir())?;
+            small_file::remove_tree(&self.state_dir())?;
+            // Last, because a directory with data and without an identity is refused.
+            small_file::sync_dir(&self.dir)?;
+            fs::remove_file(self.dir.join("IDENTITY"))
+        };
+        clear().map_err(|error| OpenError::io(format!("empty {}", self.dir.display()), error))?;
+        Ok(true)
     }
 
     pub fn files_dir(&self) -> PathBuf {

@@ -6,6 +6,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use nix::sys::resource::{Resource, getrlimit};
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, Options, ReadOptions};
 
 use super::StateOptions;
@@ -58,7 +59,7 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_level_zero_slowdown_writes_trigger(files(pace::SLOW_DOWN_FROM));
     db.set_level_zero_stop_writes_trigger(files(pace::STOP_AT));
     db.set_compaction_filter_factory(Pace(load.clone()));
-    db.set_max_open_files(512);
+    db.set_max_open_files(open_tables_max());
     // Deleted ranges count as size where compactions are chosen, so that the deletion of some hundred
     // MiB gives its space back soon. Less could stay for ever in a store that is hardly written: so all
     // that is a day old and not yet on the last level moves down, and takes the deleted along.
@@ -66,6 +67,12 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     // As a filter may drop what is old, RocksDB would show it all rows once a month: ours drops none.
     db.set_periodic_compaction_seconds(0);
     db
+}
+
+/// Under a low limit of open files the tables take a quarter of it, so that the log and the peers have enough.
+fn open_tables_max() -> i32 {
+    let limit = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
+    i32::try_from(limit / 4).unwrap_or(i32::MAX).min(512)
 }
 
 /// For a copy that is opened once, to see what it contains.

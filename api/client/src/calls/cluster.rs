@@ -29,6 +29,7 @@ pub struct Cluster {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<u64>,
     pub term: u64,
+    /// How many more voters may fail. Only those count that answer and are current.
     pub failures_tolerated: u64,
     /// Changes of the membership under way, and those that have lately ended.
     pub changes: Vec<Change>,
@@ -46,6 +47,9 @@ pub struct ClusterNode {
     pub last_log: u64,
     pub applied: u64,
     pub lag: u64,
+    /// Why the node does not count for `failures_tolerated`, if it has said so: it is behind, or it is refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
 }
 
 /// A node to add, or to put in the place of another.
@@ -178,6 +182,25 @@ impl Client {
     pub async fn find_node(&self, node: u64) -> Result<Option<String>, Error> {
         let (headers, _) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
         Ok(headers.get(DATE).and_then(|date| date.to_str().ok()).map(str::to_owned))
+    }
+
+    /// The cluster as this node sees it. Call [`Client::cluster`] first, which learns the node's URL.
+    pub async fn cluster_as_seen_by(&self, node: u64) -> Result<Cluster, Error> {
+        let (_, body) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
+        decode(&body, false)
+    }
+
+    /// This node's metrics, in Prometheus's text format. Call [`Client::cluster`] first.
+    pub async fn metrics_of(&self, node: u64) -> Result<String, Error> {
+        let (_, body) = self.ask_node(node, &Request::read("/metrics".to_owned())).await?;
+        Ok(String::from_utf8_lossy(&body).into_owned())
+    }
+
+    /// An error that says why, unless this node is ready. Call [`Client::cluster`] first.
+    pub async fn readiness_of(&self, node: u64) -> Result<(), Error> {
+        self.ask_node(node, &Request::read("/readyz".to_owned()))
+            .await
+            .map(drop)
     }
 
     /// Has every node hash its state at one entry of the log, and compares. It takes as long as the

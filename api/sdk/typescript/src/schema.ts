@@ -2042,6 +2042,7 @@ export interface components {
             /** @description Changes of the membership under way, and those that have lately ended. */
             changes: components["schemas"]["Change"][];
             cluster_id: string;
+            /** @description How many more voters may fail. Only those count that answer and are current. */
             failures_tolerated: number;
             /** @description Absent while no leader is known. */
             leader?: number;
@@ -2056,6 +2057,8 @@ export interface components {
             lag: number;
             last_log: number;
             peer_addr: string;
+            /** @description Why the node does not count for `failures_tolerated`, if it has said so: it is behind, or it is refused. */
+            problem?: string;
             /** @description `voter` or `learner`. */
             role: string;
             /** @description `leader`, `follower`, `candidate` or `unreachable`. */

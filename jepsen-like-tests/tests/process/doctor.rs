@@ -1,0 +1,117 @@
+//! `quorate doctor` is silent on a healthy cluster, and names the mistakes that are made here on purpose.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+
+use quorate_torture::cli::{self, Output};
+use quorate_torture::cluster::{Cluster, NameServer, built_binary};
+use quorate_torture::wait::eventually;
+use serde_json::Value;
+
+use crate::SOON;
+
+const TOKEN: &str = "the-root-token-of-the-doctors-test";
+
+/// Starts each node after the shell commands in `FOLDER/ID`, if that file exists. It needs a limit of open files that the
+/// machine may not give, so the doctor's finding about that limit is ignored where a test does not cause it.
+fn wrapper(folder: &Path) -> std::path::PathBuf {
+    let (path, binary) = (folder.join("quorate"), built_binary().unwrap());
+    let script = format!(
+        "#!/bin/sh\nif [ \"$1\" = serve ] && [ -e '{folder}'/\"$3\" ]; then . '{folder}'/\"$3\"; fi\nexec '{}' \"$@\"\n",
+        binary.display(),
+        folder = folder.display()
+    );
+    std::fs::write(&path, script).unwrap();
+    std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
+    path
+}
+
+async fn doctor(cluster: &Cluster, args: &[&str]) -> Output {
+    let node = cluster.node(1).url();
+    let args = [&["doctor", "--token", TOKEN, "--endpoints", &node], args].concat();
+    cli::run(cluster.bare_cli(&args), SOON).await.unwrap()
+}
+
+/// Waits until the doctor finds exactly these, each as `KIND` or `KIND NODE`.
+async fn expect_findings(cluster: &Cluster, expected: &[&str]) {
+    let expected: BTreeSet<String> = expected.iter().map(|finding| (*finding).to_owned()).collect();
+    eventually("the doctor finds what is wrong", SOON, async || {
+        let output = doctor(cluster, &["--output", "json"]).await;
+        let answer: Value = serde_json::from_str(&output.stdout).map_err(|_| output.stderr.clone())?;
+        let findings = answer["findings"].as_array().unwrap();
+        assert_eq!(output.code, Some(i32::from(!findings.is_empty())));
+        let name = |finding: &Value| format!("{} {}", finding["kind"].as_str().unwrap(), finding["node"]);
+        let found = findings.iter().map(|finding| name(finding).replace(" null", ""));
+        let found = found.filter(|finding| !finding.starts_with("open_files") || expected.contains(finding));
+        (found.collect::<BTreeSet<_>>() == expected)
+            .then_some(())
+            .ok_or(output.stdout)
+    })
+    .await
+    .unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_doctor_names_each_mistake_and_nothing_else() {
+    let folder = tempfile::tempdir().unwrap();
+    let options = Cluster::options()
+        .binary(&wrapper(folder.path()))
+        .named_peers()
+        .levers();
+    let cluster = options.env("QUORATE_ROOT_TOKEN", TOKEN).start().await.unwrap();
+    expect_findings(&cluster, &[]).await;
+    let limit = cluster.metric(1, "process_max_fds").await.unwrap();
+    if limit >= cluster.metric(1, "quorate_fds_wanted").await.unwrap() {
+        eventually("the doctor is silent", SOON, async || {
+            let Output { code, stdout, stderr } = doctor(&cluster, &[]).await;
+            let said = stdout + &stderr;
+            (code == Some(0) && said.is_empty()).then_some(()).ok_or(said)
+        })
+        .await
+        .unwrap();
+    }
+
+    cluster.transfer(1, Some(1)).await.unwrap();
+    cluster.terminate(3, SOON).await.unwrap();
+    let copy = cluster.copy_data(3).unwrap();
+    expect_findings(&cluster, &["down 3"]).await;
+
+    let mistakes = "ulimit -n 1024
+        export QUORATE_FILE_QUOTA=12345 QUORATE_DISK_FREE_MIN=1000000000000000 QUORATE_ROOT_TOKEN=another-root-token-of-32-characters";
+    std::fs::write(folder.path().join("3"), mistakes).unwrap();
+    cluster.restart(3).unwrap();
+    let mut expected = vec!["setting", "token 3", "open_files 3", "disk 3"];
+    if cluster.has_movable_clocks().is_ok() {
+        cluster.set_clock(2, 3600).unwrap();
+        expected.push("clock 2");
+    }
+    expect_findings(&cluster, &expected).await;
+
+    let bundle = folder.path().join("bundle.json");
+    let output = doctor(&cluster, &["--bundle", bundle.to_str().unwrap()]).await;
+    assert!(
+        output.stdout.contains("cluster: the setting file-quota differs: "),
+        "{}",
+        output.stdout
+    );
+    assert!(output.stdout.contains("12345 at node 3"), "{}", output.stdout);
+    let bundle = std::fs::read_to_string(bundle).unwrap();
+    assert!(bundle.contains("quorate_raft_applied_index") && !bundle.contains("root-token"));
+
+    cluster.create_room(1, "later").await.unwrap();
+    let read = quorate_torture::http::Call::get("/v1/rooms/later");
+    cluster.expect(3, read, 200).await.unwrap();
+    // This makes node 1 ask node 3 for what it has applied.
+    cluster.membership(1).await.unwrap();
+    cluster.kill(3).await.unwrap();
+    cluster.put_back(3, &copy).unwrap();
+    cluster.restart(3).unwrap();
+    expected.retain(|finding| *finding == "clock 2");
+    expected.push("refused 3");
+    expect_findings(&cluster, &expected).await;
+
+    cluster.set_name_server(NameServer::Down).unwrap();
+    expected.extend(["names 1", "names 2"]);
+    expect_findings(&cluster, &expected).await;
+}

@@ -1,0 +1,80 @@
+//! `--replace-if-empty`: a node that is started again with the same settings and an empty directory, as a pod is.
+
+use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT};
+use quorate_torture::http::Call;
+use quorate_torture::wait::eventually;
+
+use crate::{CLUSTER_VERSION, SOON};
+
+/// Waits until exactly these nodes are members, and all of them vote and are current.
+async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
+    eventually("the voters are as expected", JOIN_TIMEOUT, async || {
+        supervise(cluster);
+        let members = cluster.membership(1).await?;
+        let nodes = members["nodes"].as_array().unwrap().iter();
+        let is_so = nodes
+            .map(|node| (node["role"] == "voter").then(|| node["id"].as_u64()))
+            .eq(expected.map(|id| Some(Some(id))));
+        anyhow::ensure!(is_so && members["failures_tolerated"] == 1, "{members}");
+        Ok(())
+    })
+    .await
+    .unwrap();
+}
+
+/// Starts node 2 again if it has ended, as a kubelet does.
+fn supervise(cluster: &Cluster) {
+    if !cluster.node(2).process().runs() {
+        cluster.restart(2).unwrap();
+    }
+}
+
+async fn lose_disk(cluster: &Cluster, id: u64) {
+    cluster.kill(id).await.unwrap();
+    cluster.wipe(id).unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_majority() {
+    let cluster = Cluster::options()
+        .serve_args(&["--replace-if-empty"])
+        .start()
+        .await
+        .unwrap();
+    cluster.wait_version(CLUSTER_VERSION).await.unwrap();
+    cluster.create_room(1, "hall").await.unwrap();
+    expect_voters(&cluster, [1, 2, 3]).await;
+
+    lose_disk(&cluster, 2).await;
+    cluster.kill(3).await.unwrap();
+    cluster.restart(2).unwrap();
+    eventually("the node says why it waits", JOIN_TIMEOUT, async || {
+        supervise(&cluster);
+        let log = cluster.node(2).process().log_since(0);
+        log.contains("joining the cluster").then_some(()).ok_or(log)
+    })
+    .await
+    .unwrap();
+    cluster.restart(3).unwrap();
+    expect_voters(&cluster, [1, 3, 102]).await;
+
+    // With its data it keeps its id.
+    cluster.terminate(2, SOON).await.unwrap();
+    cluster.restart(2).unwrap();
+    cluster.wait_ready(&[2]).await.unwrap();
+    expect_voters(&cluster, [1, 3, 102]).await;
+
+    // It loses its data again, and starts while no other node can tell it.
+    lose_disk(&cluster, 2).await;
+    cluster.kill_together(&[1, 3]).await.unwrap();
+    cluster.restart(2).unwrap();
+    eventually("it has started", SOON, async || {
+        cluster.expect(2, Call::get("/livez"), 200).await
+    })
+    .await
+    .unwrap();
+    cluster.restart(1).unwrap();
+    cluster.restart(3).unwrap();
+    expect_voters(&cluster, [1, 3, 202]).await;
+    cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
+}

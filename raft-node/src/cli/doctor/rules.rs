@@ -1,0 +1,416 @@
+//! What counts as a problem, and what to do about it. The thresholds are those of `alerts.yaml`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_client::wire::ClusterNode;
+
+use super::{Examination, Finding, Node};
+
+pub(super) const BACKUP_OVERDUE: &str = "backup";
+
+const CLOCK_OFFSET_MAX_S: f64 = 2.0;
+const DAY_S: f64 = 86_400.0;
+const CERTIFICATE_DAYS_MIN: f64 = 14.0;
+const AUDIT_STALL_MAX_S: f64 = 60.0;
+
+/// Those of the cluster first, then each node's.
+pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
+    let mut found = Findings::default();
+    check_voters(examination, &mut found);
+    check_settings(examination, &mut found);
+    check_backups(examination, &mut found);
+    for member in &examination.cluster.nodes {
+        found.node = Some(member.id);
+        check_member(examination, member, &mut found);
+        if let Some(node) = examination.nodes.iter().find(|node| node.id == member.id) {
+            check_machine(node, &mut found);
+            check_root_tokens(node, &mut found);
+            check_certificates(node, examination.now.as_second() as f64, &mut found);
+            check_data(examination, node, &mut found);
+        }
+    }
+    found.all
+}
+
+#[derive(Default)]
+struct Findings {
+    all: Vec<Finding>,
+    /// The node that is being checked.
+    node: Option<u64>,
+}
+
+impl Findings {
+    fn add(&mut self, kind: &'static str, problem: impl Into<String>, advice: impl Into<String>) {
+        self.all.push(Finding {
+            kind,
+            node: self.node,
+            problem: problem.into(),
+            advice: advice.into(),
+        });
+    }
+}
+
+fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings) {
+    if cluster.nodes.is_empty() {
+        found.add(
+            "no_cluster",
+            "the node that answered has an empty directory, and belongs to no cluster yet",
+            "At the first start, start all nodes of --initial-cluster. Else ask a node that has data, with --endpoints.",
+        );
+    } else if cluster.leader.is_none() {
+        found.add(
+            "no_leader",
+            "there is no leader, so nobody can write",
+            "Start enough nodes for a majority. If they are lost for good, see `quorate recover --help`.",
+        );
+    }
+    let voters = cluster.nodes.iter().filter(|node| node.role == "voter").count();
+    if voters > 0 && voters.is_multiple_of(2) {
+        found.add(
+            "even_voters",
+            format!("{voters} voters survive no more failures than {}", voters - 1),
+            "Add or remove a node, so that there are three or five.",
+        );
+    }
+}
+
+fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings) {
+    // The nodes that have each value of each setting.
+    let mut settings = BTreeMap::<&str, BTreeMap<&str, Vec<u64>>>::new();
+    let mut versions = BTreeMap::<&str, Vec<u64>>::new();
+    for node in nodes {
+        for sample in node.metrics.all("quorate_setting_info") {
+            let values = settings.entry(sample.label("name")).or_default();
+            values.entry(sample.label("value")).or_default().push(node.id);
+        }
+        for sample in node.metrics.all("quorate_build_info") {
+            versions.entry(sample.label("version")).or_default().push(node.id);
+        }
+    }
+    let differences = |values: &BTreeMap<&str, Vec<u64>>| {
+        let each = values.iter().map(|(value, ids)| format!("{value} at {}", named(ids)));
+        each.collect::<Vec<_>>().join("; ")
+    };
+    for (name, values) in settings.iter().filter(|(_, values)| values.len() > 1) {
+        found.add(
+            "setting",
+            format!("the setting {name} differs: {}", differences(values)),
+            "Give all nodes the same value, and restart the changed ones, one at a time.",
+        );
+    }
+    if versions.len() > 1 {
+        found.add(
+            "version",
+            format!("the nodes run different versions: {}", differences(&versions)),
+            "Finish the upgrade, one node at a time.",
+        );
+    }
+}
+
+fn check_backups(Examination { nodes, now, .. }: &Examination, found: &mut Findings) {
+    // All nodes show the same, once they have caught up.
+    let Some(node) = nodes.iter().min_by_key(|node| node.unready.is_some()) else {
+        return;
+    };
+    for taken in node.metrics.all("quorate_backup_taken_timestamp_seconds") {
+        let mut schedules = node.metrics.all("quorate_backup_every_seconds");
+        let every = schedules.find(|every| every.labels == taken.labels);
+        let age_s = now.as_second() as f64 - taken.value;
+        if every.is_some_and(|every| age_s > 2.0 * every.value + 3600.0) {
+            let (location, hours) = (taken.label("place"), age_s / 3600.0);
+            found.add(
+                BACKUP_OVERDUE,
+                format!("the newest backup in {location} is {hours:.0} hours old, so its schedule has stopped"),
+                "Start `quorate backup create --every` again. If that location is given up, run `quorate backup unschedule`.",
+            );
+        }
+    }
+}
+
+/// Whether the node runs, is current, and reaches the others. Only the first cause is named, because it explains the rest.
+fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Findings) {
+    let is_unreachable = |node: &ClusterNode| node.state == "unreachable";
+    let views = || {
+        examination
+            .nodes
+            .iter()
+            .filter_map(|node| Some((node.id, node.view.as_ref()?)))
+    };
+    let seen = || views().flat_map(|(by, view)| view.nodes.iter().map(move |node| (by, node)));
+    let seen = || seen().filter(|(_, node)| node.id == member.id);
+    let problem = member
+        .problem
+        .as_ref()
+        .or_else(|| seen().find_map(|(_, node)| node.problem.as_ref()));
+    let silence = examination.silent.iter().find(|(id, _)| *id == member.id);
+    let node = examination.nodes.iter().find(|node| node.id == member.id);
+    let cut_off_from: Vec<u64> = seen()
+        .filter(|(_, node)| is_unreachable(node))
+        .map(|(by, _)| by)
+        .collect();
+
+    if let Some(problem) = problem.filter(|_| silence.is_some() && is_unreachable(member)) {
+        let advice = "Keep its directory, and export lost writes from it if its last log line says so. Then run `quorate node replace`.";
+        found.add("refused", problem, advice);
+    } else if silence.is_some() && is_unreachable(member) {
+        let advice = "Start it. If it ends, or runs with an empty directory and cannot join, its log says why.";
+        found.add("down", "it answers neither the other nodes nor this command", advice);
+    } else if let Some((_, cause)) = silence {
+        found.add(
+            "not_examined",
+            format!("it runs, but this command cannot read its /metrics: {cause}"),
+            "Check its --advertise-client-url and its certificate, or run this command where the nodes can be reached.",
+        );
+    } else if !cut_off_from.is_empty() {
+        found.add(
+            "link",
+            format!("{} cannot reach it at {}", named(&cut_off_from), member.peer_addr),
+            "Check that address, firewalls and the peer certificates. The logs of both sides give the cause.",
+        );
+    } else if let Some(problem) = problem {
+        let advice = "Wait if it has just started. Else look at its log, its disk and its link to the leader.";
+        found.add("behind", problem, advice);
+    } else if let Some(why) = node.and_then(|node| node.unready.as_ref())
+        && examination.cluster.leader.is_some()
+    {
+        let advice = "Wait if it has just started. Else look at its log.";
+        found.add("not_ready", format!("it is not ready: {why}"), advice);
+    }
+    if node.is_some_and(|node| node.view.is_none()) {
+        let advice = "Give all nodes the same root token file and the same --auth.";
+        found.add("token", "it refuses the token that another node accepts", advice);
+    }
+}
+
+fn check_machine(Node { metrics, .. }: &Node, found: &mut Findings) {
+    let value = |name| metrics.value(name).unwrap_or_default();
+    let offset_s = value("quorate_clock_offset_seconds");
+    if offset_s.abs() > CLOCK_OFFSET_MAX_S {
+        let direction = if offset_s > 0.0 { "ahead of" } else { "behind" };
+        found.add(
+            "clock",
+            format!(
+                "its clock is {:.0} s {direction} the other nodes' clocks",
+                offset_s.abs()
+            ),
+            "Fix NTP on its machine. Meanwhile it uses the time of the other nodes.",
+        );
+    }
+    if value("quorate_peer_names_unresolved") > 0.0 {
+        found.add(
+            "names",
+            "it cannot resolve the name of a member, and will not find that member at a new address",
+            "Fix the name server or the name. The node's log says which name fails.",
+        );
+    }
+    let (limit, wanted) = (value("process_max_fds"), value("quorate_fds_wanted"));
+    if limit < wanted {
+        found.add(
+            "open_files",
+            format!("it may open only {limit} files, so it admits fewer connections"),
+            format!("Raise the limit to at least {wanted} (LimitNOFILE=, ulimit -n), and restart the node."),
+        );
+    }
+    if value("quorate_disk_low") > 0.0 {
+        let free_mib = value("quorate_disk_free_bytes") / f64::from(1 << 20);
+        found.add(
+            "disk",
+            format!(
+                "its disk has {free_mib:.0} MiB free, which is too little for --disk-free-min, so writes may be refused"
+            ),
+            "Enlarge the disk, or delete rooms.",
+        );
+    }
+}
+
+fn check_root_tokens(Node { metrics, .. }: &Node, found: &mut Findings) {
+    if metrics.value("quorate_root_token_file_rejected") > Some(0.0) {
+        found.add(
+            "token",
+            "it cannot use its root token's file, so it accepts the earlier tokens and would not start again",
+            "Run `quorate serve --check` with its settings to see the cause.",
+        );
+    } else if let Some(tokens) = metrics.value("quorate_root_tokens").filter(|tokens| *tokens > 1.0) {
+        let advice = "When all programs have the new token, remove the old one from the file.";
+        found.add("token", format!("it accepts {tokens} root tokens"), advice);
+    }
+}
+
+fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findings) {
+    for sample in metrics.all("quorate_tls_certificate_expires_timestamp_seconds") {
+        let days = (sample.value - now_s) / DAY_S;
+        let when = match days > 0.0 {
+            true => format!("expires in {days:.1} days"),
+            false => "has expired".to_owned(),
+        };
+        if days < CERTIFICATE_DAYS_MIN {
+            found.add(
+                "certificate",
+                format!("its {} certificate {when}", sample.label("port")),
+                "Renew it, for example with `quorate cert --renew ID=HOST`. The node takes the new files without a restart.",
+            );
+        }
+    }
+    for sample in metrics
+        .all("quorate_tls_files_rejected")
+        .filter(|sample| sample.value > 0.0)
+    {
+        found.add(
+            "certificate",
+            format!(
+                "it cannot use the files of its {} certificate, and would not start again",
+                sample.label("port")
+            ),
+            "Run `quorate serve --check` with its settings to see the cause.",
+        );
+    }
+}
+
+fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found: &mut Findings) {
+    // Only the node that led the last comparison shows its result.
+    let compared = examination
+        .nodes
+        .iter()
+        .flat_map(|node| node.metrics.all("quorate_state_differs"));
+    let differing: BTreeSet<&str> = compared
+        .filter(|sample| sample.value > 0.0)
+        .map(|sample| sample.label("node"))
+        .collect();
+    if differing.contains(id.to_string().as_str()) {
+        let advice = "Keep its directory, replace it with `quorate node replace`, and report this.";
+        found.add("state", "its data differs from that of the other nodes", advice);
+    }
+    if let Some(missing) = metrics.value("quorate_files_missing").filter(|missing| *missing > 0.0) {
+        let advice = "Start all nodes, and make room on its disk. Its log says what it cannot get.";
+        found.add("files", format!("it lacks {missing} uploaded files"), advice);
+    }
+    if metrics.value("quorate_audit_stalled_seconds") > Some(AUDIT_STALL_MAX_S) {
+        let advice = "Make room for the audit file, or fix the program that reads it.";
+        found.add("audit", "it cannot write the audit", advice);
+    }
+}
+
+/// `node 2`, or `nodes 1, 3`.
+fn named(ids: &[u64]) -> String {
+    let list: Vec<String> = ids.iter().map(u64::to_string).collect();
+    format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, list.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use jiff::Timestamp;
+    use quorate_client::wire::Cluster;
+    use serde_json::json;
+
+    use super::super::metrics::Metrics;
+    use super::*;
+
+    const HEALTHY: &str = "quorate_setting_info{name=\"search\",value=\"on\"} 1\nquorate_build_info{version=\"1\"} 1";
+
+    /// Three healthy nodes, a million seconds after 1970.
+    fn healthy() -> Examination {
+        let member = |id| json!({"id": id, "client_url": "", "peer_addr": "", "role": "voter", "state": "follower", "last_log": 1, "applied": 1, "lag": 0});
+        let cluster = json!({"cluster_id": "c", "version": 4, "nodes": [member(1), member(2), member(3)], "leader": 1, "term": 1, "failures_tolerated": 1, "changes": []});
+        let cluster: Cluster = serde_json::from_value(cluster).expect("it is a cluster");
+        let node = |id| Node {
+            id,
+            metrics: Metrics::parse(HEALTHY),
+            unready: None,
+            view: Some(cluster.clone()),
+        };
+        Examination {
+            nodes: [1, 2, 3].map(node).into(),
+            cluster,
+            silent: Vec::new(),
+            now: Timestamp::from_second(1_000_000).expect("it is a time"),
+        }
+    }
+
+    fn kinds(examination: &Examination) -> Vec<(&'static str, Option<u64>)> {
+        findings(examination)
+            .iter()
+            .map(|finding| (finding.kind, finding.node))
+            .collect()
+    }
+
+    #[test]
+    fn each_metric_is_a_finding_only_beyond_its_threshold() {
+        let backup = |taken| {
+            format!(
+                "quorate_backup_every_seconds{{place=\"b\"}} 60\nquorate_backup_taken_timestamp_seconds{{place=\"b\"}} {taken}"
+            )
+        };
+        let (recent, old) = (backup(999_000), backup(990_000));
+        let expires = |at| format!("quorate_tls_certificate_expires_timestamp_seconds{{port=\"peer\"}} {at}");
+        let (late, soon) = (expires(3_000_000), expires(2_000_000));
+        for (fine, wrong, kind, node) in [
+            (
+                "quorate_clock_offset_seconds -1.9",
+                "quorate_clock_offset_seconds -2.1",
+                "clock",
+                Some(1),
+            ),
+            (&late, &soon, "certificate", Some(1)),
+            (
+                "quorate_tls_files_rejected 0",
+                "quorate_tls_files_rejected 1",
+                "certificate",
+                Some(1),
+            ),
+            (&recent, &old, "backup", None),
+            (
+                "quorate_state_differs{node=\"3\"} 0",
+                "quorate_state_differs{node=\"3\"} 1",
+                "state",
+                Some(3),
+            ),
+            ("quorate_root_tokens 1", "quorate_root_tokens 2", "token", Some(1)),
+            (
+                "quorate_root_token_file_rejected 0",
+                "quorate_root_token_file_rejected 1",
+                "token",
+                Some(1),
+            ),
+            ("quorate_files_missing 0", "quorate_files_missing 2", "files", Some(1)),
+            (
+                "quorate_audit_stalled_seconds 5",
+                "quorate_audit_stalled_seconds 61",
+                "audit",
+                Some(1),
+            ),
+            (
+                "quorate_build_info{version=\"1\"} 1",
+                "quorate_build_info{version=\"2\"} 1",
+                "version",
+                None,
+            ),
+        ] {
+            let mut examination = healthy();
+            examination.nodes[0].metrics = Metrics::parse(fine);
+            assert_eq!(kinds(&examination), [], "{fine}");
+            examination.nodes[0].metrics = Metrics::parse(wrong);
+            assert_eq!(kinds(&examination), [(kind, node)], "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_node_that_only_some_cannot_reach_is_not_called_down() {
+        let mut examination = healthy();
+        examination.nodes[0].view.as_mut().expect("it has one").nodes[2].state = "unreachable".to_owned();
+        assert_eq!(kinds(&examination), [("link", Some(3))]);
+        examination.nodes.pop();
+        examination.silent.push((3, "no route".to_owned()));
+        assert_eq!(kinds(&examination), [("not_examined", Some(3))]);
+        examination.cluster.nodes[2].state = "unreachable".to_owned();
+        assert_eq!(kinds(&examination), [("down", Some(3))]);
+    }
+
+    #[test]
+    fn without_a_leader_the_nodes_are_not_each_called_unready() {
+        let mut examination = healthy();
+        examination.nodes[1].unready = Some("no leader is known".to_owned());
+        assert_eq!(kinds(&examination), [("not_ready", Some(2))]);
+        examination.cluster.leader = None;
+        assert_eq!(kinds(&examination), [("no_leader", None)]);
+    }
+}
