@@ -80,7 +80,8 @@ def commands(proxy, folder, nodes):
     folder.mkdir()
 
     def quorate(*words, **env):
-        done = subprocess.run([os.environ["QUORATE_BIN"], *words], cwd=folder, env=env, capture_output=True, text=True)
+        command = [os.environ["QUORATE_BIN"], *words]
+        done = subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, check=False)
         assert done.returncode == 0, f"{proxy.name}: {words}: {done.stderr}"
 
     quorate("cert", "1=127.0.0.1")
