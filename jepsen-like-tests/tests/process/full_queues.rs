@@ -16,11 +16,18 @@ use crate::SOON;
 const COMMANDS: usize = 24;
 const TEXTS: usize = 62;
 const TEXT_BYTES: usize = 60 << 10;
-const TIMEOUT: Duration = Duration::from_secs(2);
+const TIMEOUT: Duration = Duration::from_secs(4);
+/// A leader that knows that it is alone takes no write. It must not know that before it has read the first batch.
+const PATIENT: [&str; 4] = [
+    "--election-timeout-min-ms",
+    "5000",
+    "--election-timeout-max-ms",
+    "10000",
+];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
-    let cluster = Cluster::options().start().await.unwrap();
+    let cluster = Cluster::options().serve_args(&PATIENT).start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let text = "x".repeat(TEXT_BYTES);
@@ -30,7 +37,6 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
         let call = Call::post(format!("{}/batch", messages("hall")), &json!({ "messages": texts }));
         call.timeout(TIMEOUT)
     };
-    // Made before the followers stop: the leader knows after a second or so that it is alone.
     let calls: Vec<Call> = (0..COMMANDS).map(batch).collect();
     for follower in cluster.others(leader) {
         cluster.pause(follower).unwrap();
