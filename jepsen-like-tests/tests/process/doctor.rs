@@ -63,13 +63,8 @@ async fn the_doctor_names_each_mistake_and_nothing_else() {
     expect_findings(&cluster, &[]).await;
     let limit = cluster.metric(1, "process_max_fds").await.unwrap();
     if limit >= cluster.metric(1, "quorate_fds_wanted").await.unwrap() {
-        eventually("the doctor is silent", SOON, async || {
-            let Output { code, stdout, stderr } = doctor(&cluster, &[]).await;
-            let said = stdout + &stderr;
-            (code == Some(0) && said.is_empty()).then_some(()).ok_or(said)
-        })
-        .await
-        .unwrap();
+        let Output { code, stdout, stderr } = doctor(&cluster, &[]).await;
+        assert_eq!((code, stdout + &stderr), (Some(0), String::new()));
     }
 
     cluster.transfer(1, Some(1)).await.unwrap();

@@ -16,7 +16,7 @@ use crate::SOON;
 const COMMANDS: usize = 24;
 const TEXTS: usize = 62;
 const TEXT_BYTES: usize = 60 << 10;
-const TIMEOUT: Duration = Duration::from_secs(4);
+const TIMEOUT: Duration = Duration::from_secs(2);
 /// A leader that knows that it is alone takes no write. It must not know that before it has read the first batch.
 const PATIENT: [&str; 4] = [
     "--election-timeout-min-ms",

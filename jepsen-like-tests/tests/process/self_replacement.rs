@@ -48,7 +48,7 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     lose_disk(&cluster, 2).await;
     cluster.kill(3).await.unwrap();
     cluster.restart(2).unwrap();
-    eventually("the node says why it waits", JOIN_TIMEOUT, async || {
+    eventually("the node says why it waits", SOON, async || {
         supervise(&cluster);
         let log = cluster.node(2).process().log_since(0);
         log.contains("joining the cluster").then_some(()).ok_or(log)

@@ -86,16 +86,9 @@ impl Site {
             .await
     }
 
-    /// A busy machine can make a handshake time out. That says nothing of certificates, so the call is repeated.
     async fn send_by(&self, token: &str, id: u64, call: Call) -> Result<Answer, NoAnswer> {
-        let answered = eventually("the node answers in time", SOON, async || {
-            let http = Http::trusting(Some(&self.file("ca.crt"))).unwrap();
-            match http.send(&self.cluster.node(id).url(), by(token, call.clone())).await {
-                Err(NoAnswer::NotSent(error) | NoAnswer::Unknown(error)) if error.is_timeout() => Err(error),
-                other => Ok(other),
-            }
-        });
-        answered.await.unwrap()
+        let http = Http::trusting(Some(&self.file("ca.crt"))).unwrap();
+        http.send(&self.cluster.node(id).url(), by(token, call)).await
     }
 
     /// No connection may fail and no token be refused. Only an election, which a busy machine can cause, repeats a send.
@@ -209,14 +202,8 @@ async fn the_root_token_and_the_authority_change_while_the_cluster_serves() {
         put(&site.file("token"), NEW);
         let (http, url) = (site.cluster.http(), site.cluster.node(2).url());
         let follow = async |token| {
-            let opened = eventually("the stream opens", SOON, async || {
-                match Stream::open(http, &url, by(token, Call::get("/v1/rooms/hall/stream"))).await {
-                    Ok(Ok(stream)) => Ok(stream),
-                    Ok(Err(refusal)) => Err(format!("{refusal:?}")),
-                    Err(error) => Err(format!("{error:?}")),
-                }
-            });
-            opened.await.unwrap()
+            let opened = Stream::open(http, &url, by(token, Call::get("/v1/rooms/hall/stream"))).await;
+            opened.unwrap().unwrap()
         };
         let (mut old, mut new) = (follow(OLD).await, follow(NEW).await);
         let old = tokio::spawn(async move { while old.next(SOON).await.unwrap().is_some() {} });
