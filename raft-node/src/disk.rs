@@ -72,31 +72,33 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
     }
 }
 
-/// Notices a disk that hangs. A leader hands over, since nothing that it takes is ever answered; if it
-/// cannot, the process ends.
+/// Notices a disk that hangs. A leader answers no write in that time, so it hands leadership over if a majority's disks work.
+/// If that fails, the process ends. Where the other disks stall too, no other node would do better, and the leader waits.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
-    let mut hung_since = None::<Instant>;
+    let mut was_hanging = false;
+    let mut behind_since = None::<Instant>;
     let mut ticks = tokio::time::interval(WATCH_EVERY);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
         let hangs = oldest().is_some_and(|age| age > election_max);
-        if !hangs {
-            hung_since = None;
-            continue;
-        }
-        let since = *hung_since.get_or_insert_with(|| {
+        if hangs && !was_hanging {
             tracing::warn!("the disk hangs: a write of the log has not come back within the election time-out");
-            Instant::now()
-        });
-        if !core.leads() {
+        }
+        was_hanging = hangs;
+        if !(hangs && core.leads() && core.majority_of_followers_has_whole_log()) {
+            behind_since = None;
             continue;
         }
-        if since.elapsed() > election_max * 4 {
+        let behind_for = behind_since.get_or_insert_with(Instant::now).elapsed();
+        if behind_for > election_max * 5 {
             (core.on_fatal)("the disk hangs, and nobody has taken leadership over".to_owned());
             return;
         }
-        core.hand_over().await;
+        // After a stall of a shared disk, the nodes do not finish their writes at the same moment.
+        if behind_for > election_max {
+            core.hand_over().await;
+        }
     }
 }
 

@@ -130,6 +130,18 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
+    /// Whether the followers that have synced all of this leader's entries are a majority without the leader.
+    pub(crate) fn majority_of_followers_has_whole_log(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let has_whole_log = |id: &u64| {
+            let matched = metrics.replication.as_ref().and_then(|matched| *matched.get(id)?);
+            *id != self.book.id && matched.map(|log_id| log_id.index) >= metrics.last_log_index
+        };
+        let mut configs = metrics.membership_config.membership().get_joint_config().iter();
+        configs.all(|voters| 2 * voters.iter().filter(|id| has_whole_log(id)).count() > voters.len())
+    }
+
     /// The voter to lead next: one that answers, with the longest log.
     fn furthest_voter(&self) -> Option<u64> {
         let metrics = self.raft.metrics();

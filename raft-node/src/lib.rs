@@ -32,6 +32,7 @@ pub mod gathering;
 mod heap;
 pub mod join;
 pub mod journal;
+mod large_commands;
 pub mod leadership;
 pub mod log_store;
 pub mod membership;

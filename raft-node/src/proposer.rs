@@ -20,6 +20,7 @@ use tokio::time::Instant;
 
 use crate::clock::Clock;
 use crate::gathering::Gathering;
+use crate::large_commands::LargeCommands;
 use crate::metrics::ProposalMetrics;
 use crate::state_machine::{AppliedNow, Raft};
 use crate::tasks::spawn_vital;
@@ -89,6 +90,7 @@ pub struct Proposer {
     /// What may wait for company.
     patient: mpsc::Sender<Waiting>,
     bytes: Arc<Semaphore>,
+    large: LargeCommands,
     flow: SharedFlow,
     applied: watch::Receiver<AppliedNow>,
     metrics: ProposalMetrics,
@@ -123,6 +125,7 @@ impl Proposer {
             queue,
             patient,
             bytes,
+            large: LargeCommands::new(),
             flow,
             applied,
             metrics,
@@ -131,6 +134,14 @@ impl Proposer {
 
     /// Proposes an encoded envelope on this node and waits until it is applied here.
     pub async fn propose(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
+        if command.len() <= PACK_BYTES_MAX {
+            return self.enqueue(command, deadline).await;
+        }
+        let paced = Box::pin(self.large.pace(deadline, self.enqueue(command, deadline))).await;
+        paced.unwrap_or_else(|| self.failed(ProposeError::Overloaded))
+    }
+
+    async fn enqueue(&self, command: Bytes, deadline: Instant) -> Result<Outcome, ProposeError> {
         let (answer, outcome) = oneshot::channel();
         let stage = Arc::new(AtomicU8::new(QUEUED));
         let applied_before = self.applied.borrow().index();
