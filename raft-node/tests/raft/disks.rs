@@ -3,8 +3,9 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use openraft::async_runtime::WatchReceiver;
 use quorate_api::replica::ReplicaError;
-use quorate_state_machine::{Command, DeleteUser};
+use quorate_state_machine::{Command, DeleteUser, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, send, until};
 
@@ -71,6 +72,15 @@ async fn a_leader_whose_disk_hangs_hands_over() {
 async fn a_leader_whose_disk_hangs_ends_where_nobody_takes_over() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
+    cluster.at_version(VERSION_MAX).await;
+    until("the leader knows that all nodes have its whole log", || {
+        let metrics = cluster.nodes[leader].core.raft.metrics().borrow_watched().clone();
+        let mut matched = metrics.replication?.into_values();
+        matched
+            .all(|log_id| log_id.map(|log_id| log_id.index) == metrics.last_log_index)
+            .then_some(())
+    })
+    .await;
     for n in (0..3).filter(|n| *n != leader) {
         cluster.nodes[n].stop().await;
     }
@@ -78,4 +88,23 @@ async fn a_leader_whose_disk_hangs_ends_where_nobody_takes_over() {
     let reason = until("the node ends", || cluster.nodes[leader].ended.lock().unwrap().clone()).await;
     assert!(reason.contains("disk hangs"), "{reason}");
     cluster.nodes[leader].stop().await;
+}
+
+/// Another leader would need this node's disk for its majority too.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
+    let cluster = Cluster::start(3).await;
+    let leader = cluster.leader().await;
+    let (node, behind) = (&cluster.nodes[leader], (leader + 1) % 3);
+    cluster.nodes[behind].stop().await;
+    node.write(create_room("lobby")).await.unwrap();
+    let vote = || node.core.raft.metrics().borrow_watched().vote;
+    let before = vote();
+    node.disk_hangs.store(true, Ordering::Relaxed);
+    // A hand-over would begin after 600 ms, and the process would end after 3 s.
+    tokio::time::sleep(Duration::from_secs(4)).await;
+    assert_eq!((vote(), node.ended.lock().unwrap().clone()), (before, None));
+    for n in (0..3).filter(|n| *n != behind) {
+        cluster.nodes[n].stop().await;
+    }
 }
