@@ -1,4 +1,4 @@
-//! Who asks: what a request's headers say of its caller, in either mode, before the state is asked.
+//! Determines a request's caller from its headers, in open or enforced mode, without reading the state.
 
 use http::{HeaderMap, header};
 use ipnet::IpNet;
@@ -11,30 +11,31 @@ use crate::problem::Problem;
 use crate::token::{self, RootToken};
 use crate::{checks, percent};
 
-/// How callers are known on this node, and reached by it. The same on all nodes of a cluster, or they contradict each other.
+/// Settings for authentication and outgoing requests. They must be the same on all nodes of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Accounts {
-    /// Whoever has no token is refused. Else he is whom `X-Quorate-User` names, and without it root.
+    /// Whether requests without a token are refused. Otherwise they act as the user in `X-Quorate-User`, or as root
+    /// without that header.
     pub enforced: bool,
-    /// With it a request is root's. Where accounts are enforced, nothing else is.
+    /// The token that authenticates root. If accounts are enforced, it is the only way to act as root.
     pub root_token: Option<RootToken>,
-    /// Whoever has no token may make an account, where accounts are enforced.
+    /// Whether a caller without a token may create an account when accounts are enforced.
     pub sign_up_open: bool,
-    /// How long a session lasts, on the replicated clock.
+    /// The lifetime of a session, measured on the replicated clock.
     pub session_ttl_ms: u64,
-    /// Other systems whose tokens sign users in.
+    /// External token issuers that are trusted to sign users in.
     pub issuers: Vec<Issuer>,
-    /// Pages of these origins may ask, besides those that the nodes serve. Only where accounts are enforced.
+    /// The origins, besides the nodes' own, whose web pages may call the API. Applies only if accounts are enforced.
     pub cors_origins: Vec<String>,
-    /// Proxies whose word counts for where a client is, as it is counted when it signs in.
+    /// The proxies that are trusted to report a client's address, which the sign-in rate limit uses.
     pub trusted_proxies: Vec<IpNet>,
-    /// Networks that the URLs of users may lead to, besides public addresses.
+    /// The networks, besides public addresses, that user-supplied URLs may point to.
     pub outgoing_allowed: Vec<IpNet>,
-    /// How push services reach the operator: a `mailto:` or `https:` URL.
+    /// The operator's contact for push services: a `mailto:` or `https:` URL.
     pub push_contact: Option<String>,
 }
 
-/// 30 days: a phone that is used now and then stays signed in.
+/// The default session lifetime: 30 days, so that a rarely used phone stays signed in.
 pub const SESSION_TTL_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 
 impl Default for Accounts {
@@ -54,7 +55,8 @@ impl Default for Accounts {
 }
 
 impl Accounts {
-    /// The outer error is a 400. The inner one is the 401, kept apart because a 400 of anything goes first.
+    /// Returns the caller that the headers name. The outer error is a 400. The inner error is a 401, which is kept
+    /// separate because every 400 takes precedence over it.
     pub(crate) fn caller(&self, headers: &HeaderMap) -> Result<Result<Caller, Problem>, Problem> {
         let user = single(headers, &X_USER)?
             .map(|value| {
@@ -71,9 +73,9 @@ impl Accounts {
                 .and_then(bearer)
                 .and_then(|token| self.holder(token));
             return match caller {
-                // Two answers to the question who asks: no guess which of them was meant.
+                // Both headers name a caller. Refuse rather than guess which one was meant.
                 Some(_) if user.is_some() => Err(Problem::bad_request(
-                    "the token says who asks: leave the header X-Quorate-User away",
+                    "the token already identifies the caller: omit the X-Quorate-User header",
                 )),
                 Some(caller) => Ok(Ok(caller)),
                 None if value
@@ -86,7 +88,7 @@ impl Accounts {
                     )))
                 }
                 None => Ok(Err(Problem::unauthenticated(
-                    "the Authorization header holds no token of this store",
+                    "the Authorization header must have the form Bearer TOKEN",
                 ))),
             };
         }
@@ -97,20 +99,20 @@ impl Accounts {
         }
         Ok(match user {
             None => Ok(Caller::Root),
-            // Nobody can have this name; who writes it means the administrator.
+            // No user can have this name, so the client must mean the administrator.
             Some(user) if user == names::ROOT => Err(Problem::unauthenticated(
-                "root is no user: leave the header X-Quorate-User away to act as root",
+                "root is not a user: omit the X-Quorate-User header to act as root",
             )),
             Some(user) => Ok(Caller::User(user)),
         })
     }
 
-    /// Somebody makes an account for himself, who is nobody yet.
+    /// Returns whether a request to create a user is an open sign-up by an unauthenticated caller.
     pub(crate) fn is_sign_up(&self, headers: &HeaderMap) -> bool {
         self.enforced && self.sign_up_open && !headers.contains_key(header::AUTHORIZATION)
     }
 
-    /// Whose token it is, as far as this node can tell alone.
+    /// Returns the caller that the token claims to be. A session token is only checked for its format here.
     fn holder(&self, token: &str) -> Option<Caller> {
         if self.root_token.as_ref().is_some_and(|root| root.accepts(token)) {
             return Some(Caller::Root);
@@ -119,7 +121,7 @@ impl Accounts {
     }
 }
 
-/// RFC 6750; the scheme's case does not count.
+/// Extracts the token from a `Bearer` header value (RFC 6750). The scheme is case-insensitive.
 pub(crate) fn bearer(value: &str) -> Option<&str> {
     let (scheme, token) = value.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim_matches(' '))
@@ -142,7 +144,7 @@ mod tests {
         headers
     }
 
-    /// `400`, `401`, or who it is.
+    /// Returns `400`, `401`, or the caller's name.
     fn caller(enforced: bool, pairs: &[(&HeaderName, &str)]) -> String {
         let accounts = Accounts {
             enforced,
@@ -219,7 +221,7 @@ mod tests {
         }
     }
 
-    /// Whoever knows no root token is not root by an empty one.
+    /// An empty token must not authenticate root on a node that has no root token.
     #[test]
     fn without_a_root_token_nobody_is_root_by_token() {
         let accounts = Accounts {

@@ -1,16 +1,16 @@
-//! How a node is named and reached: the forms that the contract allows. Nothing is trimmed or guessed.
+//! Validates node ids and addresses against the formats that the API allows. Nothing is trimmed or guessed.
 
 use std::net::Ipv6Addr;
 
 use crate::problem::cut;
 
-/// Ids stand in JSON, whose numbers are exact below 2^53.
+/// The largest node id. Ids appear in JSON, whose numbers are exact only below 2^53.
 pub const NODE_ID_MAX: u64 = (1 << 53) - 1;
 
-/// `host:port`, an IPv6 address in brackets.
+/// Checks that `text` is `host:port`, with an IPv6 address in brackets.
 ///
 /// # Errors
-/// Quotes the text and says what it should have been.
+/// Returns a message that quotes the text and names the expected format.
 pub fn check_peer_addr(text: &str) -> Result<(), String> {
     if is_host_and_port(text) {
         Ok(())
@@ -19,10 +19,10 @@ pub fn check_peer_addr(text: &str) -> Result<(), String> {
     }
 }
 
-/// `http://host:port` or `https://host:port`.
+/// Checks that `text` is `http://host:port` or `https://host:port`.
 ///
 /// # Errors
-/// Quotes the text and says what it should have been.
+/// Returns a message that quotes the text and names the expected format.
 pub fn check_client_url(text: &str) -> Result<(), String> {
     match authority(text) {
         Some(authority) if is_host_and_port(authority) => Ok(()),
@@ -33,18 +33,18 @@ pub fn check_client_url(text: &str) -> Result<(), String> {
     }
 }
 
-/// A URL may hold a password before its host, or a token in its query.
+/// Hides a URL that may contain a password before its host or a token in its query.
 fn without_secrets(text: &str) -> &str {
     if text.contains(['@', '?']) { "…" } else { text }
 }
 
-/// The `host:port` of a client URL.
+/// Returns the `host:port` of a client URL.
 pub fn authority(client_url: &str) -> Option<&str> {
     let plain = client_url.strip_prefix("http://");
     plain.or_else(|| client_url.strip_prefix("https://"))
 }
 
-/// Whether a node is asked there over TLS.
+/// Returns whether the client URL uses TLS.
 pub fn is_encrypted(client_url: &str) -> bool {
     client_url.starts_with("https://")
 }

@@ -1,6 +1,5 @@
-//! What the requests of the administrator have in common: those that change the cluster's nodes, and
-//! those that have every node do something. They are no commands of the log, so that neither
-//! conditions nor idempotency keys are held against them there.
+//! Shared handling of admin requests, which change the cluster's membership or run an action on every node. They are
+//! not commands in the log, so conditions and idempotency keys do not apply to them.
 
 use std::time::Instant;
 
@@ -15,7 +14,7 @@ use crate::problem::Problem;
 use crate::replica::{AdminError, Level, ReadOptions, ReplicaError};
 use crate::request::Call;
 
-/// What every such request says beside its body.
+/// The parameters of an admin request that come from its headers and query.
 pub(crate) struct AdminIntent {
     caller: Result<Caller, Problem>,
     pub(crate) deadline: Instant,
@@ -23,12 +22,12 @@ pub(crate) struct AdminIntent {
 }
 
 impl Call {
-    /// Headers and query. `params` are parsed already, because not every route knows `redirect`.
+    /// Parses the headers and query. The route parses `params` itself, because not every route accepts `redirect`.
     pub(crate) fn admin_intent(&self, params: &Params) -> Result<AdminIntent, Problem> {
         let headers = &self.parts.headers;
         headers::no_conditions(headers)?;
-        // To ask twice is to ask for the same nodes, so a key has nothing to do. One that does not
-        // parse is a slip of the caller's all the same.
+        // Repeating the request gives the same membership, so the idempotency key is not needed. A malformed key is
+        // still reported as the caller's mistake.
         headers::idempotency_key(headers)?;
         headers::check_those_of_reads(headers)?;
         Ok(AdminIntent {
@@ -38,8 +37,8 @@ impl Call {
         })
     }
 
-    /// The 401 and the 403. `node` is the one that the path names: that there is none goes before
-    /// that the caller may not touch it.
+    /// Fails with 401 or 403 unless the caller is root or an admin. `node` is the node in the path: if it does not
+    /// exist, 404 takes precedence over 403.
     pub(crate) async fn check_admin(&self, intent: &AdminIntent, node: Option<u64>) -> Result<(), Problem> {
         let caller = intent.caller.clone()?;
         if caller == Caller::Root {
@@ -60,7 +59,7 @@ impl Call {
         Err(Problem::forbidden("only root and admins may do this"))
     }
 
-    /// For what not even admins may do.
+    /// Fails with 401 or 403 unless the caller is root.
     pub(crate) async fn check_root(&self, intent: &AdminIntent) -> Result<(), Problem> {
         let caller = intent.caller.clone()?;
         if caller == Caller::Root {
@@ -70,7 +69,8 @@ impl Call {
         Err(Problem::forbidden("only root may do this"))
     }
 
-    /// Also the 401. Not from what this node knows alone: he may have been an admin.
+    /// Returns whether the caller is an admin, or fails with 401. The read is linearizable, because the local state may
+    /// still show a role that was revoked.
     async fn is_admin(&self, caller: &Caller, deadline: Instant) -> Result<bool, Problem> {
         let options = ReadOptions {
             deadline,
@@ -86,8 +86,8 @@ impl Call {
         Ok(me.role == UserRole::Admin)
     }
 
-    /// `?redirect=true` on a node that does not lead: 307 to the leader. Where none is known, or its
-    /// URL is not, the request goes its usual way and is answered there.
+    /// Redirects to the leader with 307 if the request has `?redirect=true` and this node is not the leader. If the
+    /// leader or its URL is unknown, the request is handled as usual.
     pub(crate) async fn check_redirect(&self, intent: &AdminIntent) -> Result<(), Problem> {
         if !intent.redirect {
             return Ok(());
@@ -109,7 +109,7 @@ impl Call {
         }
     }
 
-    /// Changes the cluster, if the caller may, and tells the audit. `node` is the one that the path names.
+    /// Changes the cluster if the caller is allowed to, and records that in the audit. `node` is the node in the path.
     pub(crate) async fn change_cluster<T>(
         &self,
         intent: &AdminIntent,
@@ -121,7 +121,7 @@ impl Call {
         let changed = async {
             self.check_admin(intent, node).await?;
             self.check_redirect(intent).await?;
-            // A node that joins asks again and again.
+            // A joining node repeats its request many times.
             let is_repeated = told.0 == Deed::AddNode;
             if !is_repeated {
                 self.note_begun(caller.clone(), told.clone(), intent.deadline).await;
@@ -134,14 +134,13 @@ impl Call {
         };
         let changed = changed.await;
         if let Err(problem) = &changed {
-            // Also what was written down as begun.
+            // Record the failure even if the action was already recorded as begun.
             self.note_failed(Some(caller), told, problem);
         }
         changed
     }
 
-    /// Waits for the replica, which keeps the deadline itself; should it once not, the caller still
-    /// gets an answer.
+    /// Waits for the replica's result. The replica enforces the deadline itself; the time-out here is a safety net.
     pub(crate) async fn administer<T>(
         &self,
         deadline: Instant,

@@ -1,4 +1,4 @@
-//! An answer on its way: it holds its share of what all answers may take until it is written.
+//! Counts a response against the node's memory budget for responses until it has been written.
 
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
@@ -14,17 +14,17 @@ use crate::budget::{Budget, Share};
 use crate::known;
 use crate::problem::Problem;
 
-/// A longer answer goes to the connection in pieces of this, as the peer takes them: handed over
-/// whole, it would wait there where nobody counts it.
+/// The size of the pieces in which a response is passed to the connection, as fast as the client reads them. A response
+/// that was passed whole would sit uncounted in the connection's buffer.
 const PIECE_BYTES: usize = 64 << 10;
-/// A shorter answer is not counted: its head takes as much.
+/// Shorter responses are not counted, because their headers take as much memory.
 const COUNTED_BYTES_MIN: u64 = 1 << 10;
 
-/// Among the extensions of an answer that has its share.
+/// A response extension that marks the response as already counted.
 #[derive(Clone)]
 struct Counted;
 
-/// The bytes of the answer that are still to be counted. Streams count their own steps.
+/// Returns the number of bytes of the response that are not counted yet. Streams count their own chunks.
 pub(crate) fn uncounted_bytes(response: &Response) -> usize {
     match response.body().size_hint().exact() {
         Some(bytes) if bytes >= COUNTED_BYTES_MIN && response.extensions().get::<Counted>().is_none() => {
@@ -34,7 +34,7 @@ pub(crate) fn uncounted_bytes(response: &Response) -> usize {
     }
 }
 
-/// The same answer, counted for the caller that the headers name; refused if there is no room for it.
+/// Counts the response against its caller's share of the budget. Fails if the budget has no space for it.
 pub(crate) async fn held(app: &App, headers: &HeaderMap, response: Response) -> Result<Response, Problem> {
     let share = known::share_for(app, headers, uncounted_bytes(&response)).await;
     held_in(&app.answers, share, response)
@@ -50,7 +50,7 @@ fn held_in(budget: &Budget, mut share: Share, response: Response) -> Result<Resp
     }
 }
 
-/// The same for an answer that cannot be refused any more, and whose share was therefore taken in advance.
+/// Attaches a share that was reserved in advance, for a response that must not be refused at this point.
 pub(crate) fn holding(share: Share, bytes: u64, mut response: Response) -> Response {
     response.extensions_mut().insert(Counted);
     response.map(|body| {
@@ -65,7 +65,7 @@ pub(crate) fn holding(share: Share, bytes: u64, mut response: Response) -> Respo
 
 struct Held {
     body: Body,
-    /// What came out of the body and was not handed on yet.
+    /// Data that was read from the body but not passed on yet.
     piece: Bytes,
     left: u64,
     _share: Share,

@@ -1,4 +1,4 @@
-//! What all requests of a node share, and the two ways to the replica.
+//! The state that all requests on a node share.
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -49,11 +49,11 @@ pub(crate) struct App {
     pub(crate) push: Push,
     pub(crate) bus: Bus,
     pub(crate) outgoing: Outgoing,
-    /// For the audit.
+    /// Audit notes that are waiting to be written.
     pub(crate) notes: Arc<Notes>,
-    /// None: users are not limited.
+    /// `None` if users are not rate-limited.
     pub(crate) user_rate: Option<RateLimiter<RateKey>>,
-    /// Cancelled when the server begins to shut down: streams end then.
+    /// Cancelled when the server begins to shut down, which ends all streams.
     pub(crate) closing: CancellationToken,
 }
 

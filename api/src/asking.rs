@@ -1,4 +1,4 @@
-//! The two ways to the replica: a write and a read, each with what its answer's headers say.
+//! Sends writes and reads to the replica, and returns each result with the values for its response headers.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::request::{Call, ReadIntent, WriteIntent};
 
-/// A committed change and what its answer's headers say.
+/// The result of a committed command, with the values for its response headers.
 pub(crate) struct Committed<A> {
     pub(crate) done: A,
     pub(crate) position: Position,
@@ -24,7 +24,7 @@ pub(crate) struct Committed<A> {
 }
 
 impl<A> Committed<A> {
-    /// The same commit, for a part of what it has done.
+    /// Returns the same commit with a different result, usually a part of the original one.
     pub(crate) fn with<B>(&self, done: B) -> Committed<B> {
         Committed {
             done,
@@ -35,7 +35,7 @@ impl<A> Committed<A> {
 }
 
 impl Committed<Done> {
-    /// As the answer to this command.
+    /// Converts the result to the response type of command `C`.
     pub(crate) fn answering<C: Act>(self) -> Result<Committed<C::Answer>, Problem> {
         let Self {
             done,
@@ -48,27 +48,28 @@ impl Committed<Done> {
                 position,
                 replayed,
             }),
-            // A defect.
-            Err(_) => Err(Problem::internal("the node did something else than was asked", true)),
+            // This can only be a bug.
+            Err(_) => Err(Problem::internal("the result does not match the command", true)),
         }
     }
 }
 
-/// An answer and the state it was read from.
+/// The result of a query and the position at which it was read.
 pub(crate) struct Read<A> {
     pub(crate) answer: A,
     pub(crate) position: Position,
-    /// What a large answer takes of the budget until its JSON is counted.
+    /// The budget share that a large result holds until its JSON is counted.
     _share: Option<Share>,
 }
 
-/// The replica keeps deadlines itself; should it once not, the caller still gets an answer.
+/// Extra time after a deadline. The replica enforces deadlines itself; this is a safety net in case it does not.
 const DEADLINE_SLACK: Duration = Duration::from_millis(500);
-/// A read of more bytes of rows waits for a turn. An ordinary page has fewer, and a message with the longest text has more.
+/// A read of more row bytes than this must wait for a permit. An ordinary page is below the limit, and a message with
+/// the longest text is above it.
 const QUICK_BYTES_MAX: usize = 64 << 10;
 
 impl App {
-    /// Asks this node's state for a stream. None: the question reads more than so many bytes of rows.
+    /// Queries this node's state for a stream. Returns `None` if the query reads more than `bytes_max` bytes of rows.
     pub(crate) async fn ask_within<Q: Ask>(
         &self,
         caller: &Caller,
@@ -82,8 +83,8 @@ impl App {
         Ok(limited.into_outcome().ok())
     }
 
-    /// Proposes the envelope and waits for its outcome: the one way of every write to the replica. A redirect leads
-    /// to `path_and_query` at the leader.
+    /// Proposes the envelope and waits for its outcome. Every write request goes through this function. A redirect
+    /// points to `path_and_query` on the leader.
     pub(crate) async fn propose(
         &self,
         envelope: Envelope,
@@ -118,7 +119,7 @@ impl Call {
         self.write_any(intent, command.into()).await?.answering::<C>()
     }
 
-    /// The same after the command's own check of its values, so that bad ones cost no entry of the log.
+    /// Like `write`, but validates the command first, so that invalid values do not cost a log entry.
     pub(crate) async fn write_checked<C: Act>(
         &self,
         intent: WriteIntent,
@@ -157,7 +158,7 @@ impl Call {
         self.accept(&intent, answered, share)
     }
 
-    /// The same without waiting for a turn. None: the answer is large.
+    /// Like `read`, but never waits for a permit. Returns `None` if the result is large.
     pub(crate) async fn read_small<Q: Ask>(
         &self,
         intent: &ReadIntent,
@@ -178,7 +179,7 @@ impl Call {
     ) -> Outcome<Q::Answer> {
         let turn = self.app.turns.of_read(&caller, acts_for_many, options.deadline).await?;
         let mut metered = Metered::new(query, caller, &self.app.answers);
-        // The first attempt has waited for a state that is new enough.
+        // The first attempt has already waited until the state was recent enough.
         let level = Level::Present;
         self.put(&mut metered, ReadOptions { level, ..options }).await?;
         let outcome = metered.into_outcome()?;
@@ -222,7 +223,7 @@ impl Call {
 }
 
 impl Call {
-    /// 410, with the position that a client can begin anew from.
+    /// Builds the 410 response, with a position from which the client can start again.
     async fn expired(&self, options: ReadOptions) -> Problem {
         let problem = Problem::from_replica(ReplicaError::PositionExpired, true, self.path_and_query());
         let options = ReadOptions {
@@ -249,7 +250,7 @@ pub(crate) fn latest(deadline: Instant) -> tokio::time::Instant {
     (deadline + DEADLINE_SLACK).into()
 }
 
-/// The state that an answer reflects.
+/// Returns the position of the state that a result was read from.
 pub(crate) fn position_of<A>(answered: &Answered<A>) -> Position {
     Position::after(answered.epoch, SpaceId::MAIN, answered.revision)
 }

@@ -1,5 +1,6 @@
-//! What this node adds to the audit (see `quorate_state_machine::audit`): where a change was asked for, and what is no
-//! change. That are refusals, rooms that admins read without being in them, backups, and nodes that are added and removed.
+//! Adds this node's information to the audit (see `quorate_state_machine::audit`): the origin of each change, and
+//! events that do not change the state. These are refusals, admins reading rooms they are not in, backups, and
+//! membership changes.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -19,37 +20,39 @@ use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::request::Call;
 use crate::sign_in::Peer;
 
-/// Notes of this time go into the log together.
+/// The interval for which notes are collected before they are written to the log together.
 const GATHERED_FOR: Duration = Duration::from_secs(1);
-/// The same while there are too many: somebody tries passwords, or floods the audit to hide something in it. So the log and
-/// the state grow by some 100 MB a day at most.
+/// The interval while there are too many notes, as when an attacker guesses passwords or floods the audit to hide
+/// something. It limits the growth of the log and the state to about 100 MB a day.
 const GATHERED_IN_A_FLOOD: Duration = Duration::from_secs(10);
-/// Of those who do more than there is room for, the rest is told in one note each: how often, without particulars.
+/// The maximum number of summary notes. Notes that do not fit are merged into summaries, which have a count but no
+/// details.
 const SUMS_MAX: usize = AUDIT_NOTES_MAX / 8;
-/// Different notes that wait. One place is for the count of what is in no sum.
+/// The maximum number of distinct pending notes. One slot is reserved for the count of notes that fit in no summary.
 const DETAILS_MAX: usize = AUDIT_NOTES_MAX - SUMS_MAX - 1;
-/// Refusals, which anybody can bring about, leave room for what admins do: here and in the sums.
+/// Anyone can cause refusals, so they get only half of the notes and summaries. That leaves space for admins' actions.
 const REFUSALS_MAX: usize = AUDIT_NOTES_MAX / 2;
 const REFUSAL_SUMS_MAX: usize = SUMS_MAX / 2;
-/// The same again within this time is not noted again: programs read a room many times a second.
+/// The time within which a repeated action is noted only once. Programs read a room many times a second.
 const SAME_WITHIN: Duration = Duration::from_secs(60);
-/// So much of it is remembered. What is forgotten is noted once more.
+/// The number of recent notes that are remembered to detect repeats. An action that was forgotten is noted again.
 const SAME_MAX: usize = 256;
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// A node that goes down gives what is left so long. It has handed over by then, so it asks often.
+/// The time that a stopping node has to write its remaining notes. It has handed over leadership by then, so it retries
+/// often.
 const FINISH_WITHIN: Duration = Duration::from_secs(1);
 const FINISH_RETRY: Duration = Duration::from_millis(50);
 
-/// What somebody does, as the audit tells it.
+/// An audit action and the objects that it concerns.
 pub(crate) type Told = (Deed, Vec<About>);
 
-/// What waits to be written into the log.
+/// The audit notes that are waiting to be written to the log.
 #[derive(Default)]
 pub(crate) struct Notes {
-    /// Held for a look through a few hundred entries, never across an await.
+    /// Held to scan a few hundred entries, never across an await.
     gathered: Mutex<Gathered>,
     news: Arc<Notify>,
-    /// Held by whoever writes what was gathered, until it is written.
+    /// Held while a batch of notes is being written.
     writing: tokio::sync::Mutex<()>,
 }
 
@@ -58,7 +61,7 @@ struct Gathered {
     notes: Vec<Note>,
     sums: Vec<Note>,
     left_out: u32,
-    /// What was noted within [`SAME_WITHIN`], the oldest first.
+    /// The notes added within [`SAME_WITHIN`], oldest first.
     lately: VecDeque<(Instant, Note)>,
 }
 
@@ -72,7 +75,7 @@ impl Notes {
         self.news.notify_one();
     }
 
-    /// For what happens again and again and is told once.
+    /// Adds the note unless an equal one was added recently.
     fn add_once(&self, note: Note, now: Instant) {
         let mut gathered = self.lock();
         gathered
@@ -81,7 +84,7 @@ impl Notes {
         if gathered.lately.iter().any(|(_, known)| is_same(known, &note)) {
             return;
         }
-        // What is only counted now has its turn when it is done again.
+        // A note that was only counted is not remembered, so its next repeat can be recorded in full.
         if gathered.add(note.clone()) {
             if gathered.lately.len() >= SAME_MAX {
                 gathered.lately.pop_front();
@@ -94,14 +97,14 @@ impl Notes {
 }
 
 impl Drop for Notes {
-    /// Whoever writes them has nothing to wait for any more.
+    /// Wakes the writer task so that it exits.
     fn drop(&mut self) {
         self.news.notify_one();
     }
 }
 
 impl Gathered {
-    /// False: it is only counted.
+    /// Adds the note. Returns `false` if there was no space for its details and it was only counted.
     fn add(&mut self, note: Note) -> bool {
         let (details, sums) = match note.end {
             End::Refused(_) => (REFUSALS_MAX, REFUSAL_SUMS_MAX),
@@ -110,7 +113,7 @@ impl Gathered {
         let Some(note) = put(&mut self.notes, note, details) else {
             return true;
         };
-        // Who is known has one, however many addresses he has.
+        // An authenticated caller gets one summary, regardless of how many addresses they use.
         let address = note.origin.address.filter(|_| note.by.is_none());
         let sum = Note {
             origin: Origin {
@@ -127,7 +130,7 @@ impl Gathered {
         false
     }
 
-    /// And whether there were too many.
+    /// Takes all pending notes, and also returns whether there was a flood.
     fn take(&mut self) -> (Vec<Note>, bool) {
         let mut notes = std::mem::take(&mut self.notes);
         let sums = std::mem::take(&mut self.sums);
@@ -146,7 +149,7 @@ impl Gathered {
     }
 }
 
-/// Counts it with the same one, or gives it a place. Comes back if there is none.
+/// Merges the note into an equal one or appends it. Returns the note if the list is full.
 fn put(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Note> {
     if let Some(known) = notes.iter_mut().find(|known| is_same(known, &note)) {
         known.times = known.times.saturating_add(note.times);
@@ -159,14 +162,14 @@ fn put(notes: &mut Vec<Note>, note: Note, places: usize) -> Option<Note> {
     None
 }
 
-/// But for the request's id.
+/// Returns whether two notes are equal, ignoring the request id.
 fn is_same(one: &Note, other: &Note) -> bool {
     let place = |note: &Note| note.origin.address;
     (one.deed, one.end, place(one)) == (other.deed, other.end, place(other))
         && (&one.by, &one.about) == (&other.by, &other.about)
 }
 
-/// Writes the notes into the log, until the node goes down.
+/// Writes notes to the log until the node shuts down.
 pub(crate) async fn run(app: Weak<App>) {
     let Some(first) = app.upgrade() else { return };
     let (news, closing) = (Arc::clone(&first.notes.news), first.closing.clone());
@@ -174,7 +177,7 @@ pub(crate) async fn run(app: Weak<App>) {
     loop {
         tokio::select! {
             biased;
-            // What is left then is for `finish`.
+            // `finish` writes the remaining notes.
             () = closing.cancelled() => return,
             () = news.notified() => {}
         }
@@ -187,14 +190,14 @@ pub(crate) async fn run(app: Weak<App>) {
     }
 }
 
-/// Writes what is left, once no request is at work any more.
+/// Writes the remaining notes. Call it after the last request has finished.
 pub(crate) async fn finish(app: &App) {
     if tokio::time::timeout(FINISH_WITHIN, write_gathered(app)).await.is_err() {
-        tracing::warn!("refusals and reads of the last moment may be missing in the audit");
+        tracing::warn!("the most recent refusals and reads may be missing from the audit");
     }
 }
 
-/// How long to gather before the next time. None: the node has gone down.
+/// Writes the pending notes and returns the pause before the next batch, or `None` if the node has shut down.
 async fn write_gathered(app: &App) -> Option<Duration> {
     let _writing = app.notes.writing.lock().await;
     let (gathered, is_flood) = app.notes.lock().take();
@@ -204,7 +207,8 @@ async fn write_gathered(app: &App) -> Option<Duration> {
     Some(if is_flood { GATHERED_IN_A_FLOOD } else { GATHERED_FOR })
 }
 
-/// Until it is written, once. Others wait meanwhile, as many as there is room for. False: the node has gone down.
+/// Retries until the notes are written exactly once. New notes queue up meanwhile, within their limits. Returns `false`
+/// if the node has shut down.
 async fn write(app: &App, notes: Vec<Note>) -> bool {
     let envelope = envelope(notes);
     loop {
@@ -212,7 +216,7 @@ async fn write(app: &App, notes: Vec<Note>) -> bool {
         match app.replica.write(envelope.clone(), until(deadline)).await {
             Ok(_) => return true,
             Err(ReplicaError::ShuttingDown) => return false,
-            Err(error) => tracing::debug!(%error, "notes for the audit wait"),
+            Err(error) => tracing::debug!(%error, "failed to write audit notes, retrying"),
         }
         let pause = tokio::time::sleep(GATHERED_FOR);
         tokio::select! {
@@ -234,7 +238,7 @@ fn envelope(notes: Vec<Note>) -> Envelope {
         space: SpaceId::MAIN,
         caller: Caller::Root,
         request_id: OF_THE_NODE.to_owned(),
-        // So that it may be proposed again when nobody knows what became of it.
+        // The key makes it safe to retry when the outcome is unknown.
         idempotency: Some(Idempotency {
             key: format!("audit-{:032x}", rand::random::<u128>()),
             fingerprint: 0,
@@ -245,7 +249,8 @@ fn envelope(notes: Vec<Note>) -> Envelope {
 }
 
 impl App {
-    /// Who that is, before his session ends. It is there at once: this node's own state has it.
+    /// Resolves the caller to a user right away, because the session may end before the note is written. This reads the
+    /// local state and does not wait.
     fn known(&self, caller: Caller) -> By {
         if caller == Caller::Root {
             return By::Caller(caller);
@@ -274,7 +279,7 @@ impl App {
         }
     }
 
-    /// Notes that a stream goes on only because its reader is an admin. False: nobody follows the audit.
+    /// Notes that a stream continues only because its reader is an admin. Returns `false` if auditing is off.
     pub(crate) fn note_stream(&self, caller: &Caller, origin: &Origin, room: &str) -> bool {
         if !self.replica.is_audited() {
             return false;
@@ -287,7 +292,7 @@ impl App {
 }
 
 impl Call {
-    /// None: the audit does not tell of such commands, or nobody follows it.
+    /// Returns the audit action for the command, or `None` if such commands are not audited or auditing is off.
     pub(crate) fn told(&self, command: &Command) -> Option<Told> {
         of_command(command).filter(|_| self.app.replica.is_audited())
     }
@@ -307,7 +312,7 @@ impl Call {
         Some(client_address(peer.ip(), &self.parts.headers, trusted))
     }
 
-    /// Notes that something was refused because of who asked. `caller`: none if nobody has said who he is.
+    /// Notes a refusal that was caused by the caller's identity. `caller` is `None` for an anonymous request.
     pub(crate) fn note_refused(&self, caller: Option<Caller>, told: Told, problem: &Problem) {
         let of_person = [
             Code::Forbidden,
@@ -321,7 +326,7 @@ impl Call {
         }
     }
 
-    /// Notes that something was refused, whatever for.
+    /// Notes a refusal, regardless of its cause.
     pub(crate) fn note_failed(&self, caller: Option<Caller>, told: Told, problem: &Problem) {
         if let Some(code) = problem.refused_for()
             && self.app.replica.is_audited()
@@ -330,7 +335,7 @@ impl Call {
         }
     }
 
-    /// Notes that an admin reads a room that he is not in.
+    /// Notes that an admin read a room without being a member.
     pub(crate) fn note_look(&self, caller: Caller) {
         if self.app.replica.is_audited() {
             let room = match self.operation.path.contains("{room}") {
@@ -344,19 +349,19 @@ impl Call {
         }
     }
 
-    /// The same for a room that the request need not name.
+    /// Like `note_look`, for a room that the request may not name itself.
     pub(crate) fn note_look_into(&self, caller: Caller, room: Option<String>) {
         self.note_once(caller, (Deed::ReadRoom, room.map(About::Room).into_iter().collect()));
     }
 
-    /// Notes what was done.
+    /// Notes a completed action.
     pub(crate) fn note_done(&self, caller: Caller, told: Told) {
         if self.app.replica.is_audited() {
             self.app.notes.add(self.note(Some(caller), told, End::Done));
         }
     }
 
-    /// Notes what was done, unless the same was done a moment ago.
+    /// Notes a completed action, unless the same action was noted recently.
     pub(crate) fn note_once(&self, caller: Caller, told: Told) {
         if self.app.replica.is_audited() {
             let note = self.note(Some(caller), told, End::Done);
@@ -364,8 +369,8 @@ impl Call {
         }
     }
 
-    /// Writes down what is about to be done. If that fails by the request's deadline, so does what comes next: both need a
-    /// majority.
+    /// Records an action before it starts. If that fails by the request's deadline, the action fails too, because both
+    /// need a majority.
     pub(crate) async fn note_begun(&self, caller: Caller, told: Told, deadline: Instant) {
         if self.app.replica.is_audited() {
             let note = self.note(Some(caller), told, End::Begun);
@@ -376,7 +381,7 @@ impl Call {
                 Ok(Err(error)) => error.to_string(),
                 Err(_) => "no answer in time".to_owned(),
             };
-            tracing::warn!(why, "a change of the cluster may be missing in the audit");
+            tracing::warn!(why, "a cluster change may be missing from the audit");
         }
     }
 
@@ -458,7 +463,7 @@ mod tests {
         let (bob, ann) = (read("bob", 0).by, read("ann", 0).by);
         assert_eq!(sums, [(&bob, (1000 - DETAILS_MAX) as u32), (&ann, 1)]);
 
-        // What had no place was not told yet.
+        // A read that was only counted is recorded in full when it is repeated.
         for room in [0, 999] {
             notes.add_once(read("bob", room), now);
         }

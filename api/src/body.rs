@@ -1,5 +1,4 @@
-//! A request's body: bounded in bytes, in time, in its pace, and together with all others that this
-//! node holds.
+//! Reads request bodies, with limits on their size, duration and speed, and on the total bytes that this node holds.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,30 +21,30 @@ use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 use crate::{known, sign_in};
 
-/// A small body that is not complete after this time counts for its caller. Many clients send head and body apart, and
-/// such a send must not need a look-up of its caller.
+/// A small body that is incomplete after this time counts against its caller's share. The delay exists because many
+/// clients send head and body separately, and that alone must not cost a look-up of the caller.
 const PROMPT_TIME: Duration = Duration::from_millis(50);
-/// A longer body also counts for its caller while its request waits for a lock or for other receipts.
+/// A longer body also counts against its caller's share while the request waits for a lock or for other receipts.
 pub(crate) const WAITING_BYTES_MIN: usize = 4 << 10;
-/// What a connection with a request takes, beside the request's own bytes.
+/// The memory that a connection with an open request needs, besides the request's own bytes.
 const CONNECTION_BYTES: usize = 32 << 10;
 
-/// A body in memory, and its share of what all bodies may take.
+/// A body in memory, and its share of the budget for bodies.
 #[derive(Default)]
 pub(crate) struct Received {
     pub(crate) bytes: Bytes,
     pub(crate) share: Share,
 }
 
-/// Among the extensions of a request whose handler reads the body itself. The front sees to what is left of it.
+/// A request extension for handlers that read the body themselves. The middleware deals with any unread remainder.
 #[derive(Clone)]
 pub(crate) struct Streamed {
     pub(crate) body: Arc<tokio::sync::Mutex<Body>>,
     pub(crate) declared_bytes: Option<u64>,
 }
 
-/// Reads the whole body. Its share of the budget grows with what has arrived, not with what was
-/// announced: announcing costs nothing, and would keep others out.
+/// Reads the whole body. Its share of the budget grows with the bytes received, not with the declared length: declaring
+/// a length costs a client nothing and could lock others out.
 pub(crate) async fn read(
     body: &mut Body,
     declared_bytes: Option<u64>,
@@ -54,7 +53,7 @@ pub(crate) async fn read(
 ) -> Result<Received, Problem> {
     let (limits, headers) = (&app.limits, &parts.headers);
     let bytes_max = limits.body_bytes_max;
-    let too_large = || Problem::too_large(format!("a body has at most {bytes_max} bytes"));
+    let too_large = || Problem::too_large(format!("a body may have at most {bytes_max} bytes"));
     if declared_bytes.is_some_and(|bytes| bytes > bytes_max as u64) {
         return Err(too_large());
     }
@@ -69,7 +68,7 @@ pub(crate) async fn read(
         let frame = match body.frame().now_or_never() {
             Some(frame) => frame,
             None => {
-                // Most bodies come with their heads, and need no place to wait in.
+                // Most bodies arrive with their headers, so a permit is taken only when there is a wait.
                 if place.is_none() {
                     place = Some(app.place(Class::Body, headers).await?);
                 }
@@ -79,7 +78,7 @@ pub(crate) async fn read(
                 } else if !share.is_large()
                     && let Err(problem) = count_waiting(app, parts, first.len() + all.len(), &mut late_share).await
                 {
-                    // Waiting for the rest, to drain it, would keep the memory that is refused here.
+                    // Do not drain the rest: waiting for it would hold the memory that was just refused.
                     *body = Body::empty();
                     return Err(problem);
                 }
@@ -104,7 +103,7 @@ pub(crate) async fn read(
             share = known::share_for(app, headers, bytes).await;
         }
         app.bodies.grow_with_copies(&mut share, bytes, BODY_COPIES)?;
-        // Most bodies come in one piece, which is then not copied.
+        // Most bodies arrive in one piece, which needs no copy.
         if first.is_empty() && all.is_empty() {
             first = data;
         } else {
@@ -124,15 +123,15 @@ pub(crate) async fn read(
     Ok(Received { bytes, share })
 }
 
-/// What a request with a small body holds of the budgets while it waits.
+/// The budget shares that a request with a small body holds while it waits.
 pub(crate) struct Waiting {
     of_caller: Share,
-    /// Only without a valid token.
+    /// Set only if the request has no valid token.
     of_address: Option<Share>,
 }
 
-/// Counts what a request with a small body costs while it waits, in the share of its caller. What has arrived is also in the
-/// connection's read buffer, and both buffers grow by doubling.
+/// Counts the memory of a waiting request with a small body against its caller's share. The received bytes count three
+/// times, because they are also in the connection's read buffer and both buffers grow by doubling.
 pub(crate) async fn count_waiting(
     app: &App,
     parts: &Parts,
@@ -162,7 +161,7 @@ pub(crate) async fn count_waiting(
     app.bodies.grow(&mut waiting.of_caller, bytes)
 }
 
-/// Divides the share of the callers without a valid token among their addresses.
+/// Creates the budget that divides the share of unauthenticated callers among their addresses.
 pub(crate) fn anonymous_budget(limits: &Limits, metrics: &Metrics) -> Budget {
     let quarter = Limits {
         bodies_bytes_max: limits.bodies_bytes_max / 4,
@@ -171,10 +170,10 @@ pub(crate) fn anonymous_budget(limits: &Limits, metrics: &Metrics) -> Budget {
     Budget::of_bodies(&quarter, metrics)
 }
 
-/// How long a body may be in canonical form. The growth counts only up to a caller's quarter of the budget, so that a body
-/// which fits is never refused for it alone.
+/// Returns the maximum length of the body in canonical form. Growth counts only up to a caller's quarter of the budget,
+/// so that it alone never causes the refusal of a body that fits.
 pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
-    // It grows less than four times, so it stays small.
+    // A body grows by less than a factor of four, so this one stays small.
     if body.len() <= LARGE_BYTES / 4 {
         return body.len();
     }
@@ -182,7 +181,7 @@ pub(crate) fn expanded_bytes(body: &[u8], limits: &Limits) -> usize {
     expanded.min(limits.bodies_bytes_max / 4).max(body.len())
 }
 
-/// Whether a body goes on fast enough: looked at whenever nothing has come at a window's end.
+/// Checks that a body arrives fast enough. The check runs when the reader is waiting for data at the end of a window.
 pub(crate) struct Pace {
     deadline: Instant,
     window: Duration,
@@ -207,30 +206,30 @@ impl Pace {
         self.window_ends.min(self.deadline)
     }
 
-    /// `bytes`: all that have come so far.
+    /// Fails if the body is too slow. `bytes` is the total received so far.
     pub(crate) fn check(&mut self, bytes: usize) -> Result<(), Problem> {
         let now = Instant::now();
         if now >= self.deadline {
-            return Err(Problem::new(Kind::BodyTimeout, "the body took too long"));
+            return Err(Problem::new(Kind::BodyTimeout, "the request body took too long to arrive"));
         }
         if now < self.window_ends {
             return Ok(());
         }
         if bytes - self.bytes_before < self.window_bytes_min {
-            return Err(Problem::new(Kind::BodyTimeout, "the body came too slowly"));
+            return Err(Problem::new(Kind::BodyTimeout, "the request body arrived too slowly"));
         }
         (self.window_ends, self.bytes_before) = (now + self.window, bytes);
         Ok(())
     }
 }
 
-/// What is read and thrown away of a refused request's body: enough that a client which writes
-/// first and reads then finds the answer instead of a reset connection.
+/// The maximum number of bytes to read and discard from a refused request. Draining lets a client that writes before it
+/// reads see the response instead of a connection reset.
 const DRAIN_BYTES_MAX: u64 = 16 << 20;
 const DRAIN_TIME_MAX: Duration = Duration::from_secs(2);
 
 pub(crate) async fn drain(mut body: Body, declared_bytes: Option<u64>, expects_continue: bool) {
-    // A client that waits for "100 Continue" has sent nothing, and reading would call for it.
+    // A client that waits for "100 Continue" has sent no body, and reading would ask for it.
     if expects_continue || declared_bytes.is_some_and(|bytes| bytes > DRAIN_BYTES_MAX) {
         return;
     }
@@ -243,11 +242,11 @@ pub(crate) async fn drain(mut body: Body, declared_bytes: Option<u64>, expects_c
             }
         }
     };
-    // Cut short, the connection is closed after the answer.
+    // If draining is cut short, the connection is closed after the response.
     let _ = tokio::time::timeout(DRAIN_TIME_MAX, drained).await;
 }
 
-/// The same for a refused upload, which may be too long to wait for: the answer goes out meanwhile.
+/// Drains a refused upload in the background, because it may be too long to wait for before responding.
 pub(crate) fn drain_aside(mut body: Body, expects_continue: bool) {
     if !expects_continue {
         let drained = async move { while let Some(Ok(_)) = body.frame().await {} };

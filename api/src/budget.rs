@@ -1,10 +1,10 @@
-//! How many bytes a node holds for its callers, counted over all of them and for each.
+//! Limits the bytes that a node holds in memory for its callers, in total and per caller.
 //!
-//! Small requests count only against the whole, so that they need no look-up of their caller. Large ones together get three
-//! quarters of it, and those of one caller a quarter. So that every legal request can succeed, a body that is the only one of
-//! its kind is exempt from these two bounds, and an oversized answer counts as a quarter.
+//! Small requests count only against the total, so that they need no look-up of their caller. Large requests together
+//! get three quarters of the total, and those of one caller a quarter. Two exceptions let every valid request succeed:
+//! a body that has one of these limits to itself may exceed it, and an oversized response counts as a quarter.
 //!
-//! Streams are not refused. They wait until there is room, and then count what they have read.
+//! Streams are not refused. They wait until there is space, and then count the bytes that they have read.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -17,16 +17,18 @@ use crate::metrics::Metrics;
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 
-/// A longer body or answer is large. It is counted for its caller, and its work leaves the runtime's worker threads.
+/// A longer body or response is "large": it counts against its caller's share and is processed off the runtime's worker
+/// threads.
 pub(crate) const LARGE_BYTES: usize = 32 << 10;
-/// Until it is answered, a body is also held as a command, and as that command's encoding.
+/// The number of extra copies of a body until the response is sent: the command, and the command's encoding.
 pub(crate) const BODY_COPIES: usize = 2;
-/// Answers that exceed a caller's quarter, at once and each of another caller. The largest page has 220 MiB.
+/// The maximum number of concurrent responses that exceed a caller's quarter, at most one per caller. The largest page
+/// is 220 MiB.
 const OVERSIZED_ANSWERS_MAX: usize = 2;
-/// The streams of a caller wait while it holds this part of the budget. It takes eight callers to make all streams wait.
+/// A caller's streams wait while the caller holds 1/32 of the budget. So it takes eight callers to block all streams.
 const STREAMS_OF_CALLER_PART: usize = 32;
 
-/// The bytes that a node holds of one kind: bodies of requests, or answers.
+/// A limit on the bytes that a node holds for either request bodies or responses.
 #[derive(Clone)]
 pub(crate) struct Budget(Arc<Inner>);
 
@@ -34,9 +36,9 @@ struct Inner {
     /// Held for a few additions, never across an await.
     used: Mutex<Used>,
     bytes_max: usize,
-    /// 0: what exceeds a quarter counts in full.
+    /// The maximum number of oversized shares. If 0, a share that exceeds a quarter counts in full.
     oversized_max: usize,
-    /// Wakes the streams that wait for room.
+    /// Wakes the streams that wait for space.
     freed: Notify,
     /// One permit. See [`Budget::grow_expanded`].
     expanded: Arc<Semaphore>,
@@ -50,13 +52,13 @@ struct Used {
     large: usize,
     /// The part of `large` that streams hold.
     streams: usize,
-    /// Whose answers are oversized.
+    /// The callers that hold an oversized response.
     oversized: Vec<Option<RateKey>>,
-    /// No more entries than large requests at work.
+    /// The bytes held per caller. It has at most one entry per active large request.
     by_caller: HashMap<RateKey, usize>,
 }
 
-/// Some bytes of a [`Budget`], given back when it is dropped. The default is that of a small request.
+/// Bytes reserved from a [`Budget`], released on drop. The default is the empty share of a small request.
 #[derive(Default)]
 pub(crate) struct Share {
     budget: Option<Budget>,
@@ -68,23 +70,24 @@ pub(crate) struct Share {
     expanded: Option<OwnedSemaphorePermit>,
 }
 
-/// What a stream holds.
+/// The kind of events that a stream holds.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Events {
-    /// Made or copied for this stream.
+    /// Events that were built or copied for this stream.
     Own,
-    /// In memory once for all readers of a room. They count only for the caller, so that many readers do not fill the budget.
+    /// Events that all readers of a room share. They count only against the caller's share, so that many readers do not
+    /// fill the budget.
     Shared,
 }
 
 impl Budget {
     pub(crate) fn of_bodies(limits: &Limits, metrics: &Metrics) -> Self {
-        Self::new(limits.bodies_bytes_max, 0, "requests' bodies", "body_bytes", metrics)
+        Self::new(limits.bodies_bytes_max, 0, "request bodies", "body_bytes", metrics)
     }
 
     pub(crate) fn of_answers(limits: &Limits, metrics: &Metrics) -> Self {
         let bytes_max = limits.answers_bytes_max;
-        Self::new(bytes_max, OVERSIZED_ANSWERS_MAX, "answers", "answer_bytes", metrics)
+        Self::new(bytes_max, OVERSIZED_ANSWERS_MAX, "responses", "answer_bytes", metrics)
     }
 
     fn new(bytes_max: usize, oversized_max: usize, what: &'static str, label: &str, metrics: &Metrics) -> Self {
@@ -99,7 +102,7 @@ impl Budget {
         }))
     }
 
-    /// Lets the share grow to `bytes` in all. 429 if there is no room.
+    /// Grows the share to a total of `bytes`. Fails with 429 if there is no space.
     pub(crate) fn grow(&self, share: &mut Share, bytes: usize) -> Result<(), Problem> {
         let (bytes_max, quarter) = (self.0.bytes_max, self.0.bytes_max / 4);
         let is_oversized = self.0.oversized_max > 0 && share.is_large && bytes > quarter && bytes <= bytes_max;
@@ -128,7 +131,7 @@ impl Budget {
         Ok(())
     }
 
-    /// Counts events that a stream has read after it waited for room.
+    /// Counts events that a stream has read after waiting for space.
     pub(crate) fn hold(&self, caller: &Option<RateKey>, bytes: usize) -> Share {
         let mut share = Share::large(caller.clone());
         share.events = Some(Events::Own);
@@ -136,7 +139,8 @@ impl Budget {
         share
     }
 
-    /// Counts events that a stream has got without waiting. None: there is no room, and the stream has to let them go.
+    /// Counts events that a stream received without waiting. Returns `None` if there is no space; the stream must then
+    /// drop them.
     pub(crate) fn try_hold(&self, caller: &Option<RateKey>, bytes: usize, events: Events) -> Option<Share> {
         let mut share = Share::large(caller.clone());
         share.events = Some(events);
@@ -170,7 +174,7 @@ impl Budget {
 
     async fn until(&self, holds: impl Fn(&Used) -> bool) {
         loop {
-            // Before the look, so that nothing is missed.
+            // Register before the check, so that no wake-up is missed.
             let freed = self.0.freed.notified();
             if holds(&self.used()) {
                 return;
@@ -188,16 +192,16 @@ impl Budget {
         share.bytes += more;
     }
 
-    /// The same for bytes of which a large request makes so many copies. The copies count only up to a caller's quarter, so
-    /// that a request which fits the budget is never refused for them alone.
+    /// Like `grow`, but also counts `copies` copies for a large request. The copies count only up to a caller's
+    /// quarter, so that they alone never cause the refusal of a request that fits.
     pub(crate) fn grow_with_copies(&self, share: &mut Share, bytes: usize, copies: usize) -> Result<(), Problem> {
         let copies = if share.is_large { copies } else { 0 };
         let with_copies = bytes.saturating_mul(1 + copies).min(self.0.bytes_max / 4);
         self.grow(share, bytes.max(with_copies))
     }
 
-    /// The same for a body that has so many bytes in canonical form. Only one at a time may be much longer than the longest
-    /// body, because the log, the peers' connections and the state each copy it again.
+    /// Like `grow`, for a body whose canonical form has `bytes` bytes. Only one body at a time may expand far beyond
+    /// the body size limit, because the log, the peer connections and the state each copy it again.
     pub(crate) fn grow_expanded(&self, share: &mut Share, bytes: usize, limits: &Limits) -> Result<(), Problem> {
         if bytes > limits.body_bytes_max.saturating_add(limits.body_bytes_max / 4) {
             let permit = Arc::clone(&self.0.expanded).try_acquire_owned();
@@ -218,7 +222,7 @@ impl Budget {
 }
 
 impl Share {
-    /// An empty share of a large request. None is root, which has no bound of its own.
+    /// Returns an empty share for a large request. `None` means root, which has no per-caller limit.
     pub(crate) fn large(caller: Option<RateKey>) -> Self {
         Self {
             budget: None,
@@ -235,7 +239,7 @@ impl Share {
         self.is_large
     }
 
-    /// Changes the sums of the whole node that this share is a part of.
+    /// Applies `change` to each node-wide total that includes this share.
     fn each_sum(&self, used: &mut Used, change: impl Fn(&mut usize)) {
         if self.events == Some(Events::Shared) {
             return;

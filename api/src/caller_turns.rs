@@ -1,5 +1,5 @@
-//! Turns at long work, shared out among callers. One caller gets half of them at most. Its other requests wait behind each
-//! other, so another caller waits only for a few of them.
+//! Shares the permits for expensive work among callers. One caller gets at most half of them. Its other requests wait
+//! in its own queue, so another caller waits behind only a few of them.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, Weak};
@@ -11,7 +11,8 @@ use crate::rate_key::RateKey;
 pub(crate) struct CallerTurns {
     all: Arc<Semaphore>,
     of_one_caller: usize,
-    /// Held for a look-up, never across an await. Callers that have left are removed before it grows. None is root.
+    /// The queue of each caller; `None` is root. Idle callers are removed before the map grows. Held for a look-up,
+    /// never across an await.
     callers: Mutex<HashMap<Option<RateKey>, Weak<Semaphore>>>,
 }
 
@@ -21,7 +22,7 @@ pub(crate) struct Head {
     own: OwnedSemaphorePermit,
 }
 
-/// Given back when it is dropped.
+/// A permit for expensive work, released on drop.
 pub(crate) struct Turn {
     _permits: [OwnedSemaphorePermit; 2],
 }
@@ -35,7 +36,7 @@ impl CallerTurns {
         }
     }
 
-    /// How many requests of the caller have a turn or wait for one.
+    /// Returns how many of the caller's requests hold a permit or wait for one.
     pub(crate) fn queued(&self, caller: &Option<RateKey>) -> usize {
         Arc::strong_count(&self.queue_of(caller)) - 1
     }
@@ -45,7 +46,7 @@ impl CallerTurns {
         let own = self.queue_of(caller).acquire_owned().await;
         Head {
             all: Arc::clone(&self.all),
-            own: own.expect("it is never closed"),
+            own: own.expect("the semaphore is never closed"),
         }
     }
 
@@ -66,9 +67,9 @@ impl CallerTurns {
 }
 
 impl Head {
-    /// Waits behind the heads of other callers.
+    /// Waits for a permit, behind the other callers' first requests.
     pub(crate) async fn turn(self) -> Turn {
-        let any = self.all.acquire_owned().await.expect("it is never closed");
+        let any = self.all.acquire_owned().await.expect("the semaphore is never closed");
         Turn {
             _permits: [self.own, any],
         }

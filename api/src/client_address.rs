@@ -1,4 +1,4 @@
-//! Where a client is: the other end of its connection, or, behind proxies that the operator trusts, what they say.
+//! Determines a client's address: the connection's peer, or the address that trusted proxies report.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -8,7 +8,8 @@ use ipnet::IpNet;
 
 const X_FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
-/// The last address that is no trusted proxy's: what stands before it is only what a client says of itself.
+/// Returns the last address in the proxy chain that is not a trusted proxy. The client could have forged earlier
+/// entries.
 pub(crate) fn client_address(peer: IpAddr, headers: &HeaderMap, trusted: &[IpNet]) -> IpAddr {
     let peer = peer.to_canonical();
     if !is_trusted(peer, trusted) {
@@ -21,7 +22,7 @@ pub(crate) fn client_address(peer: IpAddr, headers: &HeaderMap, trusted: &[IpNet
     match (by(X_FORWARDED_FOR, x_forwarded_for), by(FORWARDED, forwarded)) {
         (None, None) => peer,
         (Some(client), None) | (None, Some(client)) => client,
-        // The proxy writes one of the two headers, and may pass on the other as the client invented it.
+        // The proxy writes only one of the two headers, and may pass on the other as the client forged it.
         (Some(one), Some(other)) => {
             if one == other {
                 one
@@ -36,7 +37,7 @@ fn is_trusted(address: IpAddr, trusted: &[IpNet]) -> bool {
     trusted.iter().any(|network| network.contains(&address))
 }
 
-/// Several lines of a header are one list. What is no text becomes an entry that is no address.
+/// Joins all lines of a header into one list. A line that is not text becomes an invalid entry.
 fn lines(headers: &HeaderMap, name: &HeaderName) -> String {
     let lines: Vec<_> = headers
         .get_all(name)
@@ -46,7 +47,7 @@ fn lines(headers: &HeaderMap, name: &HeaderName) -> String {
     lines.join(",")
 }
 
-/// From the nearest hop outwards. An entry that is no address ends the way: the proxy that wrote it counts.
+/// Returns the first untrusted hop, starting from the nearest. At an invalid entry, returns the proxy that wrote it.
 fn last_untrusted(peer: IpAddr, hops: &[Option<IpAddr>], trusted: &[IpNet]) -> IpAddr {
     let mut nearest = peer;
     for hop in hops.iter().rev() {
@@ -79,7 +80,8 @@ fn forwarded(list: &str) -> Vec<Option<IpAddr>> {
     elements.into_iter().map(client).collect()
 }
 
-/// None if a quotation does not end: then nothing says where the client's own words do.
+/// Splits at separators outside quotes. Returns `None` if a quote is not closed, because the client's entries cannot be
+/// told from the proxy's then.
 fn split_unquoted(text: &str, separator: char) -> Option<Vec<&str>> {
     let (mut parts, mut start, mut quoted, mut escaped) = (Vec::new(), 0, false, false);
     for (at, character) in text.char_indices() {
@@ -98,7 +100,7 @@ fn split_unquoted(text: &str, separator: char) -> Option<Vec<&str>> {
     (!quoted).then_some(parts)
 }
 
-/// An address, perhaps with a port. IPv6 may stand in brackets.
+/// Parses an address with an optional port. An IPv6 address may be in brackets.
 fn address(text: &str) -> Option<IpAddr> {
     let bare = text
         .strip_prefix('[')
@@ -113,7 +115,7 @@ fn address(text: &str) -> Option<IpAddr> {
 mod tests {
     use super::*;
 
-    /// The client of a request that came from `peer`, where 10.0.0.0/8 and fd00::/8 are trusted.
+    /// Returns the client address of a request from `peer`, with 10.0.0.0/8 and fd00::/8 trusted.
     fn client(peer: &str, headers: &[(HeaderName, &str)]) -> String {
         let headers: HeaderMap = headers
             .iter()

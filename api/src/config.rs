@@ -1,4 +1,4 @@
-//! What a node's operator may set, and every bound of this crate with its reason.
+//! The configuration of the HTTP API, with each limit and its reason.
 
 use std::time::Duration;
 
@@ -7,108 +7,110 @@ use prometheus::Registry;
 use crate::accounts::Accounts;
 pub use crate::headers::REQUEST_TIMEOUT_MAX_MS;
 
-/// How the HTTP side of a node is set up.
+/// The configuration of a node's HTTP API.
 #[derive(Debug, Clone, Default)]
 pub struct ApiConfig {
     pub limits: Limits,
     pub accounts: Accounts,
-    /// `/metrics` shows this registry. The caller may register its own metrics in it (a clone
-    /// shares the content); names that begin with `quorate_http_` belong to this crate, so a
-    /// registry serves one router.
+    /// The registry that `/metrics` exposes. The caller may register its own metrics in it (clones share their
+    /// content). Names that begin with `quorate_http_` belong to this crate, so each router needs its own registry.
     pub registry: Registry,
 }
 
-/// Bounds of time, memory and numbers. Each says what happens when it is reached.
+/// Limits on time, memory and concurrency.
 #[derive(Debug, Clone)]
 pub struct Limits {
-    /// Open connections; with a stream on it one takes 26 kB. One more is answered with a bare 503 and closed: a
-    /// client with several endpoints then goes on at once, where a paused accept would leave it hanging.
+    /// Maximum open connections; one with a stream takes 26 kB. Further connections get a bare 503 and are closed, so
+    /// that a client with several endpoints tries the next one immediately. Pausing `accept` would leave it hanging.
     pub connections_max: usize,
-    /// Reads at work. One more gets 429 `overloaded`, as with each of the next five. Fewer than may
-    /// wait for one round of linearizable reads.
+    /// Maximum concurrent reads, fewer than may wait for one round of linearizable reads. Beyond this limit and each of
+    /// the next five, requests get 429 `overloaded`.
     pub reads_max: usize,
-    /// Writes at work: as many as may wait at the leader.
+    /// Maximum concurrent writes: as many as may wait at the leader.
     pub writes_max: usize,
-    /// Requests to the cluster's own routes at work: there are few who ask.
+    /// Maximum concurrent requests to the cluster administration routes, which have few callers.
     pub admin_max: usize,
-    /// Requests that wait by agreement, for a lock or for news: each takes a few KiB.
+    /// Maximum long polls, which wait for a lock or for new events. Each takes a few KiB.
     pub waits_max: usize,
-    /// Open event streams: 12,000 and some who come back before they are known to have gone. Fewer than
-    /// connections, so that those who only listen leave room for those who ask.
+    /// Maximum open event streams: 12,000, plus clients that reconnect before their old stream is detected as closed.
+    /// It is below the connection limit, so that streams leave connections for other requests.
     pub streams_max: usize,
-    /// Open WebSockets. One more gets 429 `overloaded`. As many as connections: each is one.
+    /// Maximum open WebSockets; further ones get 429 `overloaded`. Equal to the connection limit, as each is a
+    /// connection.
     pub sockets_max: usize,
-    /// Requests at work on one WebSocket. With so many it is not read until one is answered: TCP holds the
-    /// client back, and no other client notices. Enough to fill an entry of the log with three others.
+    /// Maximum concurrent requests on one WebSocket. At the limit, the node stops reading the socket until a request is
+    /// answered, so TCP slows down only this client. Four sockets at this limit can fill a log entry.
     pub socket_in_flight_max: usize,
-    /// Requests whose bodies are still on their way. As many as connections, because an honest one
-    /// over a slow line has one.
+    /// Maximum requests whose bodies are still arriving. Equal to the connection limit, because any legitimate
+    /// connection over a slow link may have one.
     pub bodies_max: usize,
-    /// Bytes of all requests' bodies that this node holds, from their arrival to the answer. What
-    /// does not fit gets 429 `overloaded`. A body above 32 KiB counts three times, for the copies that are made of it.
-    /// Such bodies get three quarters together, and those of one caller a quarter.
+    /// Maximum bytes of request bodies that this node holds, from their arrival until the response. A body that does
+    /// not fit gets 429 `overloaded`. A body above 32 KiB counts three times, because it is copied. Such bodies get
+    /// three quarters of the limit together, and those of one caller a quarter.
     pub bodies_bytes_max: usize,
-    /// Bytes of all answers that this node holds until they are written. An answer to a read that
-    /// does not fit becomes 429 `overloaded`: a reader may take its time. The rows of a large page count while they are read.
-    /// Large answers are shared out as large bodies are. Two at once may exceed a caller's quarter, and count as a quarter.
-    /// Streams that catch up wait for room; together they get a quarter.
+    /// Maximum bytes of responses that this node holds until they are written, which a slow client can delay. A read
+    /// whose response does not fit gets 429 `overloaded`. The rows of a large page count while they are read.
+    ///
+    /// Large responses are divided among callers like large bodies. Two at a time may exceed a caller's quarter, and
+    /// each counts as a quarter. Streams that are catching up wait for space; together they get a quarter.
     pub answers_bytes_max: usize,
-    /// Uploads under way, a quarter of them of one user. One more gets 429 `overloaded`.
+    /// Maximum concurrent uploads; one user may have a quarter of them. Further ones get 429 `overloaded`.
     pub uploads_max: usize,
-    /// The same of downloads. Each holds a piece of its file in memory.
+    /// Maximum concurrent downloads, limited like uploads. Each holds a piece of its file in memory.
     pub downloads_max: usize,
-    /// An upload, in bytes; more gets 413.
+    /// Maximum bytes of one upload; a larger one gets 413.
     pub file_bytes_max: u64,
-    /// All files of one user, in bytes; an upload that does not fit gets 409. 0: no limit. root is not limited.
+    /// Maximum bytes of all files of one user, or 0 for no limit. An upload that does not fit gets 409. root is not
+    /// limited.
     pub file_quota_bytes: u64,
-    /// Requests a second that a user may make in the long run, and at once; 0: as many as he
-    /// likes. Beyond it he gets 429 `rate_limited`. root is not limited.
+    /// The sustained requests per second allowed for each user, or 0 for no limit. Further requests get 429
+    /// `rate_limited`. root is not limited.
     pub user_requests_per_s: u32,
-    /// 0: as many as in a second.
+    /// The number of requests that a user may make in a burst. If 0, it equals `user_requests_per_s`.
     pub user_requests_burst: u32,
-    /// Bytes of a request's head; more is answered with a bare 431. hyper needs at least 8 KiB.
+    /// Maximum bytes of a request's head; a larger one gets a bare 431. hyper needs at least 8 KiB.
     pub header_bytes_max: usize,
-    /// Header lines of a request; more is answered with a bare 431.
+    /// Maximum header lines of a request; more get a bare 431.
     pub header_count_max: usize,
-    /// A request body, in bytes; more gets 413.
+    /// Maximum bytes of a request body; a larger one gets 413.
     pub body_bytes_max: usize,
-    /// A new connection that sends nothing, or a head that drips in, is closed after this.
+    /// The time after which a connection is closed if it is new and silent, or has not completed a request head.
     pub header_read_timeout: Duration,
-    /// A connection that was answered and asks nothing more is closed after this. Longer than
-    /// what clients' pools use is of no use; shorter makes them reconnect.
+    /// The time after which an idle connection is closed. There is no gain in exceeding the idle time-out of clients'
+    /// pools, and a shorter time makes them reconnect.
     pub keep_alive_timeout: Duration,
-    /// The whole body must have arrived by then, else 408.
+    /// The time within which the whole body must arrive; otherwise the request gets 408.
     pub body_read_timeout: Duration,
-    /// In each such time, this many bytes of a body must arrive, or all that is left of it; else
-    /// 408. So a body that drips holds its place for one window, and one that is merely slow goes on.
+    /// In each window of this length, `body_window_bytes_min` bytes or the rest of the body must arrive; otherwise the
+    /// request gets 408. So a trickling body holds its permit for only one window, while a merely slow one continues.
     pub body_window: Duration,
     pub body_window_bytes_min: usize,
-    /// A peer that takes less than [`WRITTEN_BYTES_MIN`] of what is written to it is cut off after
-    /// this. Longer than `slow_consumer_after`, so that a slow reader can still be told.
+    /// The time after which a client is disconnected if it has read less than [`WRITTEN_BYTES_MIN`] of its pending
+    /// data. Longer than `slow_consumer_after`, so that a slow reader can still be notified.
     pub write_stall_timeout: Duration,
-    /// A stream whose reader's buffer stays full for this long gets `slow_consumer` and the end.
+    /// The time for which a stream's buffer may stay full before the stream ends with `slow_consumer`.
     pub slow_consumer_after: Duration,
-    /// A WebSocket on which nothing was heard for so long is pinged, and ended after another such time without
-    /// an answer. Proxies commonly cut what is silent for a minute.
+    /// The silence after which a WebSocket is pinged. It is closed after another such interval without a reply. Proxies
+    /// commonly close connections that are silent for a minute.
     pub socket_ping_interval: Duration,
-    /// A stream says where it is at least this often. The contract promises 15 s.
+    /// The maximum time between two bookmarks of a stream. The API promises 15 s.
     pub bookmark_interval: Duration,
-    /// How long requests under way may take to finish once the node shuts down; then they are cut.
+    /// The time that running requests have to finish at shutdown before they are aborted.
     pub shutdown_grace: Duration,
-    /// `Request-Timeout-Ms` when the request does not say.
+    /// The default for requests without `Request-Timeout-Ms`.
     pub request_timeout: Duration,
 }
 
 impl Limits {
-    /// Connections for notifications and hooks, idle ones included. They follow the connections of clients, because both
-    /// take file descriptors. More requests wait.
+    /// Returns the maximum number of outgoing connections for notifications and hooks, including idle ones. It scales
+    /// with the limit on client connections, because both use file descriptors. Further requests wait.
     pub fn outgoing_max(&self) -> usize {
         (self.connections_max / 8).max(8)
     }
 }
 
-/// What a peer must take of a waiting answer within [`Limits::write_stall_timeout`]: 1 KiB a second
-/// by default. A peer that takes a byte now and then would else hold an answer for ever.
+/// The bytes of a pending response that a client must read within [`Limits::write_stall_timeout`]: 1 KiB a second by
+/// default. Otherwise a client that reads an occasional byte could hold a response in memory forever.
 pub const WRITTEN_BYTES_MIN: usize = 30 << 10;
 
 /// The default of [`Limits::file_bytes_max`].

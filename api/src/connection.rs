@@ -1,8 +1,8 @@
-//! One client connection: what it may take in time, whoever holds the other end.
+//! Enforces time limits on a client connection.
 //!
-//! hyper times a request's head, but neither a connection that never says which protocol it speaks
-//! nor an idle one apart from that. So the bytes are watched here: [`Activity`] knows whether the
-//! connection is idle, in the middle of a head, or has requests at work, and since when.
+//! hyper has a time-out for a request's head, but no separate one for an idle connection or for one that never reveals
+//! its protocol. So this module watches the bytes: [`Activity`] tracks whether the connection is idle, receiving a
+//! head, or serving requests, and since when.
 
 use std::io;
 use std::pin::Pin;
@@ -18,20 +18,19 @@ use tokio::time::Instant;
 
 use crate::config::Limits;
 
-/// What an HTTP/2 connection may send while no request of it is at work: the next head, and what
-/// peers say to each other beside requests. A peer that pings and resets without ever asking for
-/// anything is cut beyond it. h2 itself ends floods of resets, continuations and empty frames, but
-/// not of pings and settings.
+/// The bytes that an HTTP/2 connection may send while it has no active request: the next head, and control frames. This
+/// limit closes connections that only send pings and resets. h2 itself stops floods of resets, continuations and empty
+/// frames, but not of pings and settings.
 const IDLE_BYTES_MAX: usize = 256 << 10;
 
-/// How an HTTP/2 connection begins (RFC 9113, section 3.4). Half of it is half a head.
+/// The first bytes of an HTTP/2 connection (RFC 9113, section 3.4). A partial preface counts as a partial head.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 #[derive(Debug)]
 pub(crate) struct Activity {
     /// Held for a few instructions, never across an await.
     state: Mutex<State>,
-    /// Told when the last request at work has ended.
+    /// Notified when the last active request ends.
     rests: Notify,
 }
 
@@ -40,16 +39,16 @@ struct State {
     requests: usize,
     phase: Phase,
     since: Instant,
-    /// How much of HTTP/2's preface the connection's first bytes are.
+    /// The number of bytes that were compared with the HTTP/2 preface so far.
     preface_bytes: usize,
     protocol: Protocol,
-    /// Received since a request was last at work.
+    /// Bytes received since a request was last active.
     idle_bytes: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Protocol {
-    /// Nothing came yet, or a part of the preface.
+    /// Not known yet: nothing, or only a part of the preface, has arrived.
     Open,
     Http1,
     Http2,
@@ -57,18 +56,18 @@ enum Protocol {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
-    /// A head is awaited or arriving: the time runs from the accept, or from its first byte. A
-    /// connection's first request has no more time than this, whatever its protocol.
+    /// Waiting for a head or receiving one. The time-out runs from the accept, or from the head's first byte. It
+    /// applies to a connection's first request in every protocol.
     Head,
     /// Between requests.
     Idle,
 }
 
-/// As metrics name it.
+/// The reason for closing, as a metric label.
 const FLOOD: &str = "idle_flood";
 
 impl State {
-    /// HTTP/1 has its bound of a head.
+    /// Only HTTP/2 can flood an idle connection; HTTP/1 is covered by the limit on a head's size.
     fn is_flood(&self) -> bool {
         self.requests == 0 && self.protocol == Protocol::Http2 && self.idle_bytes > IDLE_BYTES_MAX
     }
@@ -110,19 +109,19 @@ impl Activity {
             return;
         }
         state.idle_bytes = state.idle_bytes.saturating_add(bytes.len());
-        // HTTP/2's frames do not show here where a head begins: between requests it is idle.
+        // The start of an HTTP/2 head cannot be detected here, so HTTP/2 stays idle between requests.
         if state.phase == Phase::Idle && state.protocol == Protocol::Http1 {
             (state.phase, state.since) = (Phase::Head, Instant::now());
         }
     }
 
-    /// Why reading from it was broken off, if it was.
+    /// Returns the reason to stop reading if the connection is flooding.
     pub(crate) fn flooded(&self) -> Option<&'static str> {
         self.state().is_flood().then_some(FLOOD)
     }
 
-    /// A request's head is complete. It is at work until the guard, which goes with the answer's
-    /// body, is dropped.
+    /// Marks a request as active once its head is complete. It stays active until the guard, which belongs in the
+    /// response body, is dropped.
     pub(crate) fn request(self: &Arc<Self>) -> AtWork {
         let mut state = self.state();
         state.requests += 1;
@@ -133,12 +132,12 @@ impl Activity {
         }
     }
 
-    /// Returns when no request is at work any more, or was none lately.
+    /// Waits until the last active request ends. Returns immediately if that has happened since the previous call.
     pub(crate) async fn rest(&self) {
         self.rests.notified().await;
     }
 
-    /// When this connection is to be cut, and for what; none while requests are at work.
+    /// Returns when and why to close this connection, or `None` while it has active requests.
     pub(crate) fn deadline(&self, limits: &Limits) -> Option<(Instant, &'static str)> {
         let state = self.state();
         match state.phase {
@@ -150,7 +149,7 @@ impl Activity {
     }
 }
 
-/// A request at work.
+/// A guard that marks a request as active.
 pub(crate) struct AtWork {
     activity: Arc<Activity>,
 }
@@ -167,7 +166,7 @@ impl Drop for AtWork {
     }
 }
 
-/// An answer's body that keeps its request at work until it was written.
+/// A response body that keeps its request active until it has been written.
 pub(crate) struct WatchedBody {
     pub(crate) body: Body,
     pub(crate) _at_work: AtWork,
@@ -190,7 +189,7 @@ impl HttpBody for WatchedBody {
     }
 }
 
-/// A connection that reports what is read from it, as HTTP has it: after it was decrypted.
+/// A connection that reports the bytes read from it, after decryption, to its `Activity`.
 pub(crate) struct Heard<S> {
     line: S,
     activity: Arc<Activity>,
@@ -272,7 +271,7 @@ mod tests {
         activity.received(b"PRI * HT");
         assert_eq!(phase(&activity), Some("header_read_timeout"));
         activity.received(b"TP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0");
-        assert_eq!(phase(&activity), Some("header_read_timeout"), "it has asked nothing");
+        assert_eq!(phase(&activity), Some("header_read_timeout"), "no request was made yet");
         drop(activity.request());
         assert_eq!(phase(&activity), Some("keep_alive_timeout"));
         activity.received(b"a ping");

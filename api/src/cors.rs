@@ -1,6 +1,7 @@
-//! Pages of other origins that may ask a node (CORS). They need a token, as everybody: there are no cookies.
+//! Allows web pages of other origins to call a node (CORS). They need a token like any client; there are no cookies.
 //!
-//! Only where accounts are enforced: else any page that somebody opens beside an open node would be its administrator.
+//! CORS is enabled only if accounts are enforced. Otherwise any page in a browser that can reach an open node could act
+//! as its administrator.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,10 +14,10 @@ use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 use crate::app::App;
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_LEADER, X_LEVEL, X_NODE, X_POSITION, X_REQUEST_ID, X_TERM};
 
-/// How long a browser may remember what it was told: Chromium does so for no more.
+/// How long a browser may cache a preflight response. This is Chromium's maximum.
 const REMEMBERED: Duration = Duration::from_secs(7200);
 
-/// What pages may read of an answer beside its body.
+/// The response headers that pages may read.
 const EXPOSED: [HeaderName; 16] = [
     header::ACCEPT_RANGES,
     header::CONTENT_DISPOSITION,
@@ -36,14 +37,14 @@ const EXPOSED: [HeaderName; 16] = [
     X_TERM,
 ];
 
-/// None: no page of another origin may ask.
+/// Returns the CORS layer, or `None` if cross-origin requests are not allowed.
 pub(crate) fn layer(app: &Arc<App>) -> Option<CorsLayer> {
     if !app.accounts.enforced {
         return None;
     }
     let given: BTreeSet<String> = app.accounts.cors_origins.iter().cloned().collect();
     let replica = Arc::clone(&app.replica);
-    // A page that one node serves goes on with another.
+    // Allow the nodes' own origins, so that a page served by one node can fail over to another.
     let may_ask = move |origin: &HeaderValue, _: &http::request::Parts| {
         let Ok(asks) = origin.to_str() else { return false };
         let is_node = || {
@@ -63,22 +64,22 @@ pub(crate) fn layer(app: &Arc<App>) -> Option<CorsLayer> {
     Some(layer)
 }
 
-/// People type `localhost` where a node says 127.0.0.1.
+/// Treats `localhost` as 127.0.0.1, because people type the name while nodes advertise the address.
 fn by_number(origin: &str) -> String {
     origin.replacen("//localhost:", "//127.0.0.1:", 1)
 }
 
-/// The origin of an address, as browsers write it.
+/// Returns the origin of a URL in the form that browsers send.
 ///
 /// # Errors
-/// Says what is wrong with it.
+/// Returns a message if the URL is not a valid origin.
 pub fn origin_of(address: &str) -> Result<String, String> {
     let url = Url::parse(address).map_err(|error| error.to_string())?;
     if !matches!(url.scheme(), "http" | "https") {
-        return Err("an origin begins with http:// or https://".to_owned());
+        return Err("an origin must begin with http:// or https://".to_owned());
     }
     if url.path() != "/" || url.query().is_some() || url.fragment().is_some() || !url.username().is_empty() {
-        return Err("an origin is only scheme, host and port, such as https://app.example.org".to_owned());
+        return Err("an origin must have only scheme, host and port, such as https://app.example.org".to_owned());
     }
     Ok(url.origin().ascii_serialization())
 }

@@ -1,9 +1,9 @@
-//! The opaque cursor of a list: the last name of the page before, in hex behind a letter that names
-//! the list, so that a cursor of another list, or an invented one, is refused.
+//! Opaque cursors for lists. A cursor is a letter that identifies the list, followed by the last name of the previous
+//! page in hex. The format lets a node refuse made-up cursors and those of other lists.
 
 use crate::problem::Problem;
 
-/// A list that has cursors, by its letter. No two have the same.
+/// A paginated list, identified by a unique letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct List(pub(crate) char);
 
@@ -23,7 +23,7 @@ pub(crate) fn decode(list: List, cursor: &str) -> Result<String, Problem> {
     Ok(name)
 }
 
-/// The same for a list whose keys need not be names.
+/// Like `decode`, for a list whose keys need not be valid names.
 pub(crate) fn decode_text(list: List, cursor: &str) -> Result<String, Problem> {
     let hex = cursor.strip_prefix(list.0).ok_or_else(bad)?;
     if hex.is_empty() || hex.len() % 2 != 0 || !hex.bytes().all(|byte| byte.is_ascii_hexdigit()) {
@@ -37,10 +37,10 @@ pub(crate) fn decode_text(list: List, cursor: &str) -> Result<String, Problem> {
 }
 
 fn bad() -> Problem {
-    Problem::bad_request("the cursor is not one of this list")
+    Problem::bad_request("the cursor is not valid for this list")
 }
 
-/// What a decoded cursor says where a number stands for the name.
+/// Parses a decoded cursor of a list whose keys are numbers.
 pub(crate) fn number(last: &str) -> Result<u64, Problem> {
     last.parse().map_err(|_| bad())
 }

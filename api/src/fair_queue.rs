@@ -1,5 +1,5 @@
-//! Turns at something dear. Whoever asks waits in the line of his like, and the lines take turns: who comes alone is
-//! soon served, however many wait in another line.
+//! A fair queue for expensive work. Waiters with the same key form a line, and the lines are served round-robin. So a
+//! lone waiter is served soon, however long the other lines are.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -10,14 +10,14 @@ type Waiter<K> = oneshot::Sender<Turn<K>>;
 
 pub(crate) struct FairQueue<K> {
     waiting_max: usize,
-    /// Held for one look through those who wait, never across an await.
+    /// Held for one scan of the waiters, never across an await.
     state: Mutex<State<K>>,
 }
 
 struct State<K> {
-    /// Turns that nobody has. While there are any, nobody waits.
+    /// The number of unused permits. While it is above zero, there are no waiters.
     free: usize,
-    /// In the order in which they are served; none is empty.
+    /// The lines in the order in which they are served. No line is empty.
     lines: VecDeque<Line<K>>,
 }
 
@@ -26,12 +26,12 @@ struct Line<K> {
     waiters: VecDeque<Waiter<K>>,
 }
 
-/// Held by the work itself. When it is dropped, the next in the queue has it.
+/// A permit, held for the duration of the work. Dropping it passes it to the next waiter.
 pub(crate) struct Turn<K>(Arc<FairQueue<K>>);
 
 impl<K: Eq> FairQueue<K> {
-    /// So many have a turn at once, and so many wait. When the queue is full, the last of the longest line is refused
-    /// in favour of somebody whose own line is shorter; else the newcomer is.
+    /// Creates a queue with `at_once` permits and at most `waiting_max` waiters. When it is full, the last waiter of
+    /// the longest line is refused in favour of a newcomer whose line is shorter. Otherwise the newcomer is refused.
     pub(crate) fn new(at_once: usize, waiting_max: usize) -> Arc<Self> {
         Arc::new(Self {
             waiting_max,
@@ -42,14 +42,14 @@ impl<K: Eq> FairQueue<K> {
         })
     }
 
-    /// None: refused, because the queue is full. Who stops waiting leaves the queue.
+    /// Waits for a permit. Returns `None` if the queue is full. Dropping the future leaves the queue.
     pub(crate) async fn turn(self: &Arc<Self>, of: K) -> Option<Turn<K>> {
         let (waiter, turn) = oneshot::channel();
         self.join(of, waiter);
         turn.await.ok()
     }
 
-    /// A waiter that is dropped is refused.
+    /// Grants a permit or enqueues the waiter. A refusal drops the waiter, which closes its channel.
     fn join(self: &Arc<Self>, of: K, waiter: Waiter<K>) {
         let mut state = self.state();
         if state.free > 0 {
@@ -123,7 +123,7 @@ impl<K> Drop for Turn<K> {
             next
         };
         if let Some(waiter) = next {
-            // From a waiter who has gone the turn comes back, and this drop gives it to the next.
+            // If the waiter is gone, `send` returns the permit, and dropping it passes it to the next waiter.
             drop(waiter.send(Turn(Arc::clone(&self.0))));
         }
     }
@@ -145,7 +145,7 @@ mod tests {
         matches!(ticket.try_recv(), Err(oneshot::error::TryRecvError::Closed))
     }
 
-    /// Ends one turn after another, and says whose came when.
+    /// Releases one permit after another, and returns the waiters' names in the order served.
     fn order(first: Ticket, mut waiting: Vec<(&'static str, Ticket)>) -> String {
         let mut served = Vec::new();
         let mut first = first;
@@ -182,11 +182,11 @@ mod tests {
         let queue = FairQueue::new(1, 3);
         let _first = join(&queue, "flood");
         let mut flood = [0; 4].map(|_| join(&queue, "flood"));
-        assert!(is_refused(&mut flood[3]), "nobody's line is longer");
+        assert!(is_refused(&mut flood[3]), "no other line is longer");
         let mut ann = join(&queue, "home");
         assert!(!is_refused(&mut ann));
         assert_eq!(flood.each_mut().map(is_refused), [false, false, true, true]);
-        assert!(is_refused(&mut join(&queue, "home")), "as long as the longest then");
+        assert!(is_refused(&mut join(&queue, "home")), "its line would become the longest");
     }
 
     #[test]
@@ -198,6 +198,6 @@ mod tests {
         let (gone, waiting): (Vec<_>, Vec<_>) = waiting.into_iter().partition(|(name, _)| *name == "a");
         drop(gone);
         assert_eq!(order(first, waiting), "b");
-        assert!(join(&queue, "a").try_recv().is_ok(), "the turn is free again");
+        assert!(join(&queue, "a").try_recv().is_ok(), "the permit is free again");
     }
 }

@@ -1,5 +1,5 @@
-//! The boundary between HTTP and the bytes of files, which lie beside the log. Who may read a file, and how long it is
-//! kept, is decided by the state.
+//! The interface between the HTTP API and the storage of file contents, which are kept outside the log. The state
+//! decides who may read a file and how long it is kept.
 
 use std::io;
 use std::sync::Arc;
@@ -13,16 +13,18 @@ use crate::replica::ReplicaError;
 
 pub type SharedFileStore = Arc<dyn FileStore>;
 
-/// Bytes of a file, in pieces of bounded size. An error ends them.
+/// A file's bytes, in pieces of bounded size. An error ends the stream.
 pub type Pieces<'a> = BoxStream<'a, io::Result<Bytes>>;
 
 pub trait FileStore: Send + Sync + 'static {
-    /// Returns when all bytes are synced on a majority of the nodes. They are removed again unless the state names them
-    /// within an hour. The caller bounds size and time of `bytes`, by ending them with an error.
+    /// Stores the bytes and returns once they are synced on a majority of the nodes. They are removed unless the state
+    /// refers to them within an hour. The caller limits the size and duration of `bytes` by ending the stream with an
+    /// error.
     fn put<'a>(&'a self, bytes: Pieces<'a>) -> BoxFuture<'a, Result<Content, PutError>>;
 
-    /// A part of a content that the state names; `range` must lie inside it. What this node lacks, or finds damaged,
-    /// comes from another node. No damaged byte is handed out. `NotReady`: no node that answers has the content.
+    /// Reads `range`, which must be in bounds, of a content that the state refers to. Missing or damaged data is
+    /// fetched from another node; damaged bytes are never returned. Fails with `NotReady` if no reachable node has the
+    /// content.
     fn get(
         &self,
         content: Content,
@@ -32,7 +34,7 @@ pub trait FileStore: Send + Sync + 'static {
 
 #[derive(Debug, thiserror::Error)]
 pub enum PutError {
-    /// The error that the bytes ended with.
+    /// The error that ended the input stream.
     #[error(transparent)]
     Source(io::Error),
     /// `NotReady` (no majority), `DiskFull` or `Overloaded`.

@@ -1,13 +1,13 @@
-//! What an idempotency key stands for: a hash of everything that makes two requests the same one.
-//! It is replicated, so every node and every version must compute it alike.
+//! The fingerprint stored with an idempotency key: a hash of all parts that must match for two requests to be the same.
+//! It is replicated, so every node and every version must compute it identically.
 
 use bytes::Bytes;
 use http::Method;
 use quorate_state_machine::{Conditions, IfMatchAny};
 use xxhash_rust::xxh3::Xxh3;
 
-/// Never changes: a retry may reach a node of another version. It keys the hash, so that a
-/// fingerprint of this use equals none of another.
+/// The hash seed, which separates these fingerprints from other hashes. It must never change, because a retry may reach
+/// a node of another version.
 const SEED: u64 = 0x71_75_6f_72_61_74_65_31;
 
 pub(crate) struct Request<'a> {
@@ -18,10 +18,10 @@ pub(crate) struct Request<'a> {
     pub(crate) body: &'a Bytes,
 }
 
-/// `redirect` is left out: it chooses a way, not a request.
+/// Returns the request's fingerprint. `redirect` is left out, because it only affects routing.
 pub(crate) fn of(request: &Request<'_>) -> u128 {
     let mut hash = Xxh3::with_seed(SEED);
-    // Each part with its length, so that no two lists of parts run together to the same bytes.
+    // Prefix each part with its length, so that different lists of parts never give the same bytes.
     let mut part = |bytes: &[u8]| {
         hash.update(&(bytes.len() as u64).to_le_bytes());
         hash.update(bytes);
@@ -57,7 +57,7 @@ pub(crate) fn of(request: &Request<'_>) -> u128 {
             .as_bytes(),
     );
     part(request.body);
-    // Only where it is there: requests without it keep their fingerprints.
+    // Hashed only if present, so that requests without it have the same fingerprint in every version.
     match &if_match_any.0 {
         None => {}
         Some(IfMatchAny::Existing) => part(b"if-match *"),
@@ -86,7 +86,7 @@ mod tests {
         })
     }
 
-    /// Golden: another value here means that retries across versions would be refused.
+    /// A golden value. If it changes, retries across versions would be refused.
     #[test]
     fn it_never_changes() {
         let given = fingerprint(

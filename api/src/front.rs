@@ -1,5 +1,5 @@
-//! The way of a request: its id, its caller's rate, its place among the requests at work, its body, its handler, and
-//! a 500 if that panics.
+//! The middleware around every request: request id, rate limit, concurrency permit, reading the body, calling the
+//! handler, and a 500 if the handler panics.
 
 mod attended;
 mod media_type;
@@ -33,7 +33,7 @@ use crate::problem::{Kind, Problem};
 use crate::request::Call;
 use crate::{answer, bus, sign_in, socket};
 
-/// Runs one request from its first header to its answer.
+/// Handles one request, from its headers to its response.
 pub(crate) async fn enter<F, Fut>(
     app: Arc<App>,
     operation: Arc<Operation>,
@@ -70,9 +70,9 @@ where
             problem.into_response(&request_id)
         }
         Err(_panic) => {
-            // The panic itself was reported by the hook, with its place.
+            // The panic hook has already reported the panic and its location.
             let is_write = matches!(rule, Rule::Write(_));
-            Problem::internal("the request met a defect of this node", is_write).into_response(&request_id)
+            Problem::internal("the request failed because of a bug in this node", is_write).into_response(&request_id)
         }
     };
     let counted = counted(&app, &attended, response).await;
@@ -82,14 +82,14 @@ where
         let challenge = HeaderValue::from_static("Bearer error=\"invalid_token\"");
         response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
     }
-    // A transaction has taken more than the one token.
+    // A transaction takes several rate-limit tokens, so its handler supplies a newer verdict.
     attended.rate = response.extensions_mut().remove().or(attended.rate);
     attended.finish(&app, response.headers_mut());
     attended.record(&app, response.status().as_u16(), started.elapsed());
     crate::revocation::until(withdrawn, response)
 }
 
-/// Finds the request a place, reads its body and hands both on.
+/// Reads the request's body, acquires a permit and calls the handler.
 async fn admit<F, Fut>(
     app: &Arc<App>,
     operation: Arc<Operation>,
@@ -102,7 +102,7 @@ where
     F: FnOnce(Call) -> Fut,
     Fut: Future<Output = Result<Response, Problem>>,
 {
-    // Before anything costs work.
+    // Check the limits before doing any work.
     attended
         .rate
         .map_or(Ok(()), |verdict| user_rate::keep_to(app, verdict))?;
@@ -113,7 +113,7 @@ where
         Rule::Probe => Received::default(),
         Rule::Read => {
             if parts.version == Version::HTTP_2 {
-                // Nobody reads it, and what has come of it would stay in memory until the answer.
+                // A read ignores its body, and the bytes received would otherwise stay in memory until the response.
                 *body = Body::empty();
             }
             Received::default()
@@ -132,7 +132,7 @@ where
             body::read(body, attended.declared_bytes, app, &parts).await?
         }
     };
-    // Only now: a body on its way must not keep out those that are there.
+    // Take the permit only after reading, so that slow bodies cannot lock out complete requests.
     let place = match class {
         Some(class) => Some(app.place(class, &parts.headers).await?),
         None => None,
@@ -161,7 +161,7 @@ where
     answered
 }
 
-/// The 401 for a huge body comes before the body is parsed. For others the contract has the 400s first.
+/// Authenticates the caller of a huge body before parsing it. For other bodies, the API reports a 400 before a 401.
 async fn refuse_stranger(call: &Call) -> Result<(), Problem> {
     let (route, headers) = (call.operation.path, &call.parts.headers);
     let needs_no_caller = sign_in::is_one(route, call.operation.rule)
@@ -174,8 +174,8 @@ async fn refuse_stranger(call: &Call) -> Result<(), Problem> {
     call.check_known(&caller, call.deadline()?).await
 }
 
-/// Holds the answer's share of the budget until it is written. Of writes and errors only large answers count: the others
-/// are too small to be worth refusing.
+/// Counts the response against the budget until it is written. For writes and errors, only large responses count; small
+/// ones are not worth refusing.
 async fn counted(app: &App, attended: &Attended, response: Response) -> Result<Response, Problem> {
     let (bytes, is_success) = (answer::uncounted_bytes(&response), response.status().is_success());
     let is_large = bytes > LARGE_BYTES;
@@ -194,10 +194,10 @@ async fn counted(app: &App, attended: &Attended, response: Response) -> Result<R
     };
     let held = answer::held(app, &credentials, response).await;
     held.map_err(|problem| match attended.rule {
-        // A 429 would say that nothing was written.
+        // A 429 would wrongly imply that nothing was written.
         Rule::Write(_) if is_success => Problem::new(
             Kind::CommitUnknown,
-            "the write was applied, but this node holds too many unread answers to send this one",
+            "the write was applied, but this node holds too many unread responses to send this one",
         ),
         _ => problem,
     })

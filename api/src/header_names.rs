@@ -1,4 +1,4 @@
-//! What the contract calls its headers.
+//! The names of the API's headers.
 
 use http::header::HeaderName;
 

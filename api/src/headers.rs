@@ -1,5 +1,5 @@
-//! The contract's request headers as values. One that does not parse is an error, never ignored:
-//! a lost condition would let a write through that its caller wanted refused.
+//! Parses the API's request headers. A malformed header is an error and never ignored, because a dropped condition
+//! would allow a write that the caller wanted refused.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -14,27 +14,27 @@ use crate::params::number;
 use crate::problem::Problem;
 use crate::{checks, percent};
 
-/// Of `Request-Timeout-Ms`.
+/// The largest allowed value of `Request-Timeout-Ms`.
 pub const REQUEST_TIMEOUT_MAX_MS: u64 = 60_000;
 
-/// The header's only value; two of them are an error.
+/// Returns the header's value. A repeated header is an error.
 pub(crate) fn single<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a HeaderValue>, Problem> {
     let mut values = headers.get_all(name).iter();
     let first = values.next();
     if values.next().is_some() {
-        return Err(Problem::bad_request(format!("the header {name} is there twice")));
+        return Err(Problem::bad_request(format!("the header {name} appears more than once")));
     }
     Ok(first)
 }
 
-/// The header's only value, if it is visible ASCII and blanks.
+/// Like `single`, and requires the value to be visible ASCII and blanks.
 fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Result<Option<&'a str>, Problem> {
     single(headers, name)?
         .map(|value| value.to_str().map_err(|_| malformed(name, "visible ASCII characters")))
         .transpose()
 }
 
-/// Whether the request has a token, good or not.
+/// Returns whether the request has a bearer token, valid or not.
 pub(crate) fn has_token(headers: &HeaderMap) -> bool {
     let value = headers
         .get(header::AUTHORIZATION)
@@ -46,7 +46,7 @@ pub(crate) fn malformed(name: &HeaderName, wanted: &str) -> Problem {
     Problem::bad_request(format!("the header {name} must be {wanted}"))
 }
 
-/// The caller's id for the request if it is a valid one, else a new one.
+/// Returns the caller's request id if it is valid, or else a new one.
 pub(crate) fn request_id(headers: &HeaderMap) -> HeaderValue {
     if let Ok(Some(value)) = single(headers, &X_REQUEST_ID)
         && (1..=KEY_BYTES_MAX).contains(&value.len())
@@ -59,14 +59,15 @@ pub(crate) fn request_id(headers: &HeaderMap) -> HeaderValue {
     HeaderValue::from_str(id).expect("a uuid is visible ASCII")
 }
 
-/// A UUID of version 7. Its chance is from the thread's own generator: `Uuid::now_v7` asks the kernel each time.
+/// Returns a version 7 UUID. It uses the thread's random number generator, because `Uuid::now_v7` makes a system call
+/// each time.
 fn new_id() -> uuid::Uuid {
     let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let ms = u64::try_from(since_1970.as_millis()).unwrap_or(u64::MAX);
     uuid::Builder::from_unix_timestamp_millis(ms, &rand::random()).into_uuid()
 }
 
-/// `Request-Timeout-Ms`.
+/// Parses `Request-Timeout-Ms`.
 pub(crate) fn timeout(headers: &HeaderMap, default: Duration) -> Result<Duration, Problem> {
     let Some(text) = text(headers, &REQUEST_TIMEOUT_MS)? else {
         return Ok(default);
@@ -79,14 +80,14 @@ pub(crate) fn timeout(headers: &HeaderMap, default: Duration) -> Result<Duration
     })
 }
 
-/// None outside the contract's bounds.
+/// Returns `None` if `ms` is outside the allowed range.
 pub(crate) fn timeout_of_ms(ms: u64) -> Option<Duration> {
     (1..=REQUEST_TIMEOUT_MAX_MS)
         .contains(&ms)
         .then(|| Duration::from_millis(ms))
 }
 
-/// `If-Match`, `If-None-Match: *` and `If-Lock: NAME;token=N` of a write.
+/// Parses a write's `If-Match`, `If-None-Match: *` and `If-Lock: NAME;token=N`.
 pub(crate) fn conditions(headers: &HeaderMap) -> Result<Conditions, Problem> {
     let (if_match, if_match_any) = match if_match(headers)? {
         Some(IfMatchAny::OneOf(revisions)) if revisions.len() == 1 => (revisions.first().copied(), None),
@@ -106,10 +107,10 @@ pub(crate) fn conditions(headers: &HeaderMap) -> Result<Conditions, Problem> {
     })
 }
 
-/// Tags that a list may have: a client names the states that it has seen.
+/// The maximum number of tags in `If-Match`, where a client lists the revisions that it has seen.
 const TAGS_MAX: usize = 100;
 
-/// As RFC 9110 has it: `*` or a list, in one line or several, in which weak tags match nothing.
+/// Parses `If-Match` as in RFC 9110: `*` or a list of tags, in one or more lines. Weak tags match nothing.
 fn if_match(headers: &HeaderMap) -> Result<Option<IfMatchAny>, Problem> {
     let wanted = || malformed(&header::IF_MATCH, "* or tags like \"7\", separated by commas");
     let lines = headers.get_all(header::IF_MATCH).iter();
@@ -135,7 +136,8 @@ fn if_lock(headers: &HeaderMap) -> Result<Option<IfLock>, Problem> {
         .transpose()
 }
 
-/// A read has no use for the headers of writes, but one that does not parse is a slip all the same.
+/// Validates the write-only headers on a read. The read ignores them, but a malformed one is still the caller's
+/// mistake.
 pub(crate) fn check_those_of_writes(headers: &HeaderMap) -> Result<(), Problem> {
     if_match(headers)?;
     if_lock(headers)?;
@@ -143,26 +145,28 @@ pub(crate) fn check_those_of_writes(headers: &HeaderMap) -> Result<(), Problem> 
     Ok(())
 }
 
-/// A write has no use for the headers of reads; the same holds.
+/// Validates the read-only headers on a write. The write ignores them, but a malformed one is still the caller's
+/// mistake.
 pub(crate) fn check_those_of_reads(headers: &HeaderMap) -> Result<(), Problem> {
     position(headers, &X_MIN_POSITION)?;
     Ok(())
 }
 
-/// For what is no entity and no command of the log, so that nothing could hold the condition against it.
+/// Refuses conditional headers on requests that have no revision and are not commands in the log, where a condition
+/// could not be enforced.
 pub(crate) fn no_conditions(headers: &HeaderMap) -> Result<(), Problem> {
     for name in [&header::IF_MATCH, &header::IF_NONE_MATCH, &IF_LOCK] {
         if headers.contains_key(name) {
             return Err(Problem::bad_request(format!(
-                "the header {name} has no meaning here: nothing here has a revision, and no lock guards it"
+                "the header {name} has no meaning here: this request has no revision and cannot be guarded by a lock"
             )));
         }
     }
     Ok(())
 }
 
-/// What each tag of a list can match: nothing where it is weak or was never given by a node. None where there is
-/// something else than tags.
+/// Parses a list of entity tags into revisions, or returns `None` if it is malformed. An element is `None` if its tag
+/// is weak or is not a revision number.
 fn entity_tags(list: &str) -> Option<Vec<Option<Revision>>> {
     let mut tags = Vec::new();
     let mut rest = list.trim_start_matches([' ', '\t', ',']);
@@ -182,13 +186,13 @@ fn entity_tags(list: &str) -> Option<Vec<Option<Revision>>> {
     Some(tags)
 }
 
-/// `NAME;token=N`
+/// Parses `NAME;token=N`.
 pub(crate) fn lock(value: &str) -> Option<IfLock> {
     let (name, token) = value.split_once(';')?;
     let token = token.trim_start().strip_prefix("token=")?;
     let name = percent::decode(name.as_bytes())?;
     checks::name("If-Lock", &name).ok()?;
-    // Not saturating: a token above u64 was never given, and must not equal one that was.
+    // Do not saturate: a token above `u64::MAX` was never issued and must not match one that was.
     if !token.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
@@ -198,8 +202,8 @@ pub(crate) fn lock(value: &str) -> Option<IfLock> {
     })
 }
 
-/// `If-None-Match` of a read: does the caller already have this revision? Compared weakly, over a
-/// list, as RFC 9110 says; what is no tag matches nothing.
+/// Returns whether a read's `If-None-Match` lists this revision. The comparison is weak, as RFC 9110 requires.
+/// Malformed tags match nothing.
 pub(crate) fn has_revision(headers: &HeaderMap, rev: u64) -> bool {
     let tag = format!("\"{rev}\"");
     headers
@@ -219,7 +223,7 @@ pub(crate) fn position(headers: &HeaderMap, name: &HeaderName) -> Result<Option<
         .map(|value| {
             value
                 .parse()
-                .map_err(|_| malformed(name, "a position that a node gave"))
+                .map_err(|_| malformed(name, "a position returned by a node"))
         })
         .transpose()
 }
@@ -302,7 +306,7 @@ mod tests {
         assert_eq!(any(&["\"7\"", "\"8\""]), one_of(&[7, 8]));
         assert_eq!(any(&[" , \"7\",, W/\"8\""]), (Some(7), None));
         assert_eq!(any(&["W/\"7\""]), one_of(&[]));
-        // Of somebody else's making, with a comma inside.
+        // Tags that no node issued, one of them containing a comma.
         assert_eq!(any(&["\"x,y\", \"\""]), one_of(&[]));
         let many = vec!["\"7\""; TAGS_MAX + 1].join(",");
         assert!(conditions(&headers(&[(&header::IF_MATCH, &many)])).is_err());

@@ -1,6 +1,6 @@
-//! Gathers the acknowledgements that one caller sends for one group into few commands. Each is answered after its commit.
+//! Batches the acknowledgements that one caller sends for one group. Each request is answered after its batch commits.
 //!
-//! The pause between two commands also paces a member that keeps up: it then gets its changes in batches.
+//! The pause between two commands also paces a member that keeps up, so that it receives its changes in batches.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -18,33 +18,35 @@ use crate::problem::{Kind, Problem};
 use crate::replica::WriteOptions;
 use crate::request::{Call, WriteIntent};
 
-/// From one command's answer to the next command. The first acknowledgement after a quiet time does not wait.
+/// The pause between one command's result and the next command. The first acknowledgement after an idle period does not
+/// wait.
 const GATHERED_FOR: Duration = Duration::from_millis(50);
-/// Pairs of caller and group. Further ones are proposed one by one, as is what no longer fits into a command.
+/// The maximum number of (caller, group) pairs being batched. Beyond it, or when a batch is full, each request is
+/// proposed separately.
 const GATHERINGS_MAX: usize = 4096;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Key {
     caller: String,
-    /// It names the group, and says whether a follower redirects.
+    /// Identifies the group and whether a follower redirects.
     path_and_query: String,
 }
 
 #[derive(Default)]
 pub(super) struct Acks {
-    /// A key is there while its task runs. Held for a look-up, never across an await.
+    /// Contains a key while that key's task is running. Held for a look-up, never across an await.
     waiting: Mutex<HashMap<Key, Option<Batch>>>,
 }
 
 struct Batch {
-    /// Of the first request.
+    /// The envelope of the batch's first request.
     envelope: Envelope,
     options: WriteOptions,
     command: SettleDeliveries,
     answers: Vec<oneshot::Sender<Result<Position, Problem>>>,
 }
 
-/// The command has only `acks`.
+/// Acknowledges deliveries as part of a batch. `command` must contain only `acks`.
 pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliveries) -> Result<Position, Problem> {
     let (envelope, options) = intent.into_envelope(call, command.clone().into())?;
     let key = Key {
@@ -70,9 +72,9 @@ pub(crate) async fn ack(call: &Call, intent: WriteIntent, command: SettleDeliver
     }
 }
 
-/// Gives the batch back if it has to go alone.
+/// Merges the batch into the pending one for `key`. Returns the batch if it must be proposed separately.
 fn gather(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
-    // A condition holds for its own request only. Without ids, nothing would bound the answers of a batch.
+    // A condition applies only to its own request. Requests without ids could join a batch without limit.
     if batch.envelope.conditions != Conditions::default() || batch.command.acks.is_empty() {
         return Some(batch);
     }
@@ -89,7 +91,7 @@ fn gather(app: &Arc<App>, key: &Key, batch: Batch) -> Option<Batch> {
         None if is_full => return Some(batch),
         None => {
             waiting.insert(key.clone(), Some(batch));
-            // A task of its own, because a request may be dropped while others wait for its command.
+            // Use a separate task, because this request may be dropped while others wait for the same command.
             tokio::spawn(propose_all(Arc::clone(app), key.clone()));
         }
     }
@@ -111,13 +113,13 @@ async fn propose(app: &App, key: &Key, batch: Batch) {
     let committed = app.propose(envelope, batch.options, &key.path_and_query).await;
     let answer = committed.map(|committed| committed.position);
     for waiting in batch.answers {
-        // Its request may be gone.
+        // The request may have been dropped.
         let _ = waiting.send(answer.clone());
     }
 }
 
 impl Acks {
-    /// None ends the key's task.
+    /// Takes the pending batch. If there is none, removes the key, and its task must exit.
     fn take(&self, key: &Key) -> Option<Batch> {
         let mut waiting = self.lock();
         let batch = waiting.get_mut(key)?.take();

@@ -1,4 +1,4 @@
-//! Posts the deliveries of one hook: those of a room one after the other, and rooms side by side.
+//! Posts the deliveries of one hook, in order within a room and concurrently across rooms.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -19,9 +19,9 @@ use crate::outgoing::{NoAnswer, Reserved};
 use crate::push::ask_from;
 use crate::replica::Level;
 
-/// Requests of one hook at once. More wait.
+/// The maximum number of concurrent requests per hook. Further requests wait.
 const REQUESTS_MAX: usize = 32;
-/// A reason is stored with its delivery. A longer one is cut.
+/// The maximum length of the failure reason that is stored with a delivery. A longer one is truncated.
 const REASON_CHARS_MAX: usize = 200;
 
 pub(super) struct Courier {
@@ -29,26 +29,26 @@ pub(super) struct Courier {
     pub(super) hook: RunningHook,
     signer: Signer,
     breaker: Breaker,
-    /// One request needs none of the node's places, so that slow hooks cannot starve this one.
+    /// A permit for one request outside the node-wide limit, so that slow hooks cannot starve this one.
     own_place: Semaphore,
     more_places: Semaphore,
-    /// Held to add to it or to take it, never across an await.
+    /// Held to update or take the report, never across an await.
     report: Mutex<Report>,
     pub(super) reported: Notify,
 }
 
-/// What became of deliveries since the driver last asked.
+/// The outcomes of deliveries since the driver last took the report.
 #[derive(Default)]
 pub(super) struct Report {
     pub(super) acks: Vec<DeliveryId>,
     pub(super) nacks: Vec<Nack>,
     pub(super) unsent: Vec<DeliveryId>,
-    /// The receiver has answered 410.
+    /// Whether the receiver responded with 410 Gone.
     pub(super) is_gone: bool,
 }
 
 struct Failure {
-    /// As the metric names it.
+    /// The value of the metric's `outcome` label.
     outcome: &'static str,
     reason: String,
     retry_after: Option<Duration>,
@@ -74,7 +74,7 @@ impl Courier {
         std::mem::take(&mut self.lock())
     }
 
-    /// Posts a room's run up to its first failure, and reports on every delivery of it.
+    /// Posts one room's deliveries until the first failure, and reports an outcome for each of them.
     pub(super) async fn carry(self: Arc<Self>, run: Vec<Delivery>, taken_at: Position) {
         for (n, delivery) in run.iter().enumerate() {
             let ids_from = |first: usize| run[first..].iter().map(|delivery| delivery.id);
@@ -82,7 +82,7 @@ impl Courier {
             let Some(change) = self.content(delivery, taken_at).await else {
                 return self.tell(|report| report.unsent.extend(ids_from(n)));
             };
-            // Boxed, so that the many rooms that wait are small.
+            // Boxed to keep the futures of the many waiting rooms small.
             let posted = Box::pin(self.post(connection, change)).await;
             pass.end(posted.is_ok());
             let outcome = posted.as_ref().map_or_else(|failure| failure.outcome, |()| "delivered");
@@ -94,7 +94,7 @@ impl Courier {
             tracing::debug!(
                 hook = self.hook.hook,
                 reason = failure.reason,
-                "a request of a hook failed"
+                "a hook request failed"
             );
             return self.tell(|report| {
                 report.is_gone |= outcome == GONE;
@@ -104,7 +104,8 @@ impl Courier {
         }
     }
 
-    /// The breaker comes first, so that a hook which waits for it holds no places.
+    /// Waits for the circuit breaker, permits and a connection. The breaker is first, so that a hook holds no permits
+    /// while it waits for the breaker.
     async fn turn(
         &self,
     ) -> (
@@ -125,7 +126,7 @@ impl Courier {
                 own = self.own_place.acquire() => [own.ok(), None],
                 both = shared => both,
             };
-            // Waiting for a connection is no failure of the receiver, so it has no time limit.
+            // Waiting for a connection is not the receiver's fault, so it has no time limit.
             let connection = Box::pin(self.app.outgoing.reserve(&self.hook.endpoint.url)).await;
             if pass.holds() {
                 return (pass, places, connection);
@@ -133,7 +134,7 @@ impl Courier {
         }
     }
 
-    /// It is read just before it is sent, because a message may have been redacted while it waited.
+    /// Reads the change just before it is sent, because the message may have been redacted in the meantime.
     async fn content(&self, delivery: &Delivery, taken_at: Position) -> Option<Shown> {
         let items = &[delivery.item];
         let shown = ask_from(&self.app, ShowChanges { items }, Level::Local, Some(taken_at)).await;
@@ -181,7 +182,7 @@ impl Failure {
                 NoAnswer::NotSent(_) => "unreachable",
                 NoAnswer::Unknown(_) => "unanswered",
             },
-            // The words may quote the receiver's certificate, and the store refuses control characters.
+            // The error text may quote the receiver's certificate, and the store refuses control characters.
             reason: words
                 .chars()
                 .filter(|c| !c.is_control())

@@ -1,6 +1,6 @@
-//! Runs one hook in rounds: record what became of deliveries, take new ones, and give each room's run to a task.
+//! Runs one hook in rounds. A round records the outcomes of deliveries, takes new ones, and spawns a task per room.
 //!
-//! A round costs at most two commands, however many changes it moves, and slow rooms go on through many rounds.
+//! A round costs at most two commands, regardless of the number of changes. A slow room's task may span many rounds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,14 +23,14 @@ use crate::metrics::Gauged;
 use crate::push::{Trouble, ask_from, propose, propose_if};
 use crate::replica::{Level, ReplicaError};
 
-/// The least time from one round to the next.
+/// The minimum time between two rounds.
 const ROUND: Duration = Duration::from_millis(50);
-/// After the store has failed.
+/// The delay before retrying after a store error.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
-/// While so many rooms are under way, the hook takes nothing more.
+/// The hook takes no more deliveries while this many rooms are in progress.
 const ROOMS_MAX: usize = 256;
 
-/// Runs until `stop` is cancelled. Requests that are in flight then are given up, and the next driver repeats them.
+/// Runs until `stop` is cancelled. Requests in flight are then abandoned, and the next driver repeats them.
 pub(super) async fn run(app: Arc<App>, hook: RunningHook, term: u64, stop: CancellationToken) {
     let _running = Gauged::new(&app.bus.hooks_running);
     let mut driver = Driver {
@@ -61,9 +61,10 @@ struct Driver {
     courier: Arc<Courier>,
     runner: Runner,
     rooms: JoinSet<()>,
-    /// Kept until the store has answered. Nothing is taken meanwhile, so the queue's window bounds it.
+    /// Outcomes that the store has not confirmed yet. No deliveries are taken meanwhile, so the queue's window bounds
+    /// their number.
     unsettled: SettleDeliveries,
-    /// The receiver has answered 410.
+    /// Whether the receiver responded with 410 Gone.
     is_gone: bool,
 }
 
@@ -76,7 +77,7 @@ impl Driver {
             let due = match self.round().await {
                 Ok(due) => due,
                 Err(error) => {
-                    tracing::debug!(hook = self.courier.hook.hook, %error, "a hook has to wait");
+                    tracing::debug!(hook = self.courier.hook.hook, %error, "failed to run a hook, retrying");
                     sleep(RETRY_AFTER).await;
                     continue;
                 }
@@ -92,11 +93,11 @@ impl Driver {
         }
     }
 
-    /// Returns when the next round is due, even if nothing is written or reported.
+    /// Runs one round. Returns the delay after which the next round is due even without a write or a report.
     async fn round(&mut self) -> Result<Option<Duration>, Trouble> {
         while let Some(ended) = self.rooms.try_join_next() {
             if ended.is_err() {
-                // The task has panicked, and nobody would settle its run.
+                // The task panicked, so its deliveries would never be settled.
                 self.begin_again().await;
             }
         }
@@ -127,7 +128,7 @@ impl Driver {
     }
 
     async fn take(&mut self, take: TakeDeliveries) -> Result<(), Trouble> {
-        // The name may belong to another hook by now, whose changes must not go to this URL.
+        // The name may belong to a different hook by this time, whose changes must not be sent to this URL.
         let unchanged = Conditions {
             if_match: Some(self.courier.hook.rev),
             ..Conditions::default()
@@ -137,10 +138,10 @@ impl Driver {
             self.begin_again().await;
         }
         let (done, position) = answer?;
-        let Taken { deliveries, lost } = Taken::try_from(done).expect("a take is answered with what it took");
+        let Taken { deliveries, lost } = Taken::try_from(done).expect("TakeDeliveries always returns Taken");
         if let Some(lost) = lost {
             let hook = &self.courier.hook.hook;
-            tracing::warn!(hook, from = %lost.from, to = %lost.to, "a hook fell behind the changes that are kept");
+            tracing::warn!(hook, from = %lost.from, to = %lost.to, "a hook missed changes that had already expired");
         }
         let mut runs: BTreeMap<_, Vec<Delivery>> = BTreeMap::new();
         for delivery in deliveries {
@@ -152,7 +153,8 @@ impl Driver {
         Ok(())
     }
 
-    /// For leases that no task has. They never time out, but the take of another runner ends them all.
+    /// Restarts under a new runner id to release leases that no task owns. Such leases never time out, but a take by a
+    /// different runner ends them all.
     async fn begin_again(&mut self) {
         self.rooms.shutdown().await;
         self.runner.run = rand::random();

@@ -1,4 +1,4 @@
-//! Tells a long poll or a hook when to look at the change feed again.
+//! Wakes a long poll or a hook when it should check the change feed again.
 
 use std::time::Duration;
 
@@ -12,21 +12,22 @@ use crate::app::App;
 use crate::push::ask_from;
 use crate::replica::Level;
 
-/// This long after a look, any write is a hint. The follower then moves past unwanted changes before the journal forgets them.
+/// The time since the last check after which any write wakes the follower. This lets it move past unwanted changes
+/// before they expire from the journal.
 const ANY_WRITE_AFTER: Duration = Duration::from_secs(30);
 
 pub(super) struct Hints {
     follower: Follower,
     writes: watch::Receiver<u64>,
-    /// Empty until the first wait, so that a poll which finds changes at once costs nothing more.
+    /// Empty until the first wait, so that a poll that finds changes immediately costs nothing extra.
     topics: Vec<Topic>,
-    /// One for each topic.
+    /// One receiver per topic.
     receivers: Vec<watch::Receiver<u64>>,
     pub(super) looked: Instant,
 }
 
 impl Hints {
-    /// It must be made before the first look, so that no change falls between the two.
+    /// Subscribes to writes. Call it before the first check, so that no change is missed in between.
     pub(super) fn new(app: &App, follower: Follower) -> Self {
         Self {
             follower,
@@ -37,30 +38,30 @@ impl Hints {
         }
     }
 
-    /// Call it before each further look.
+    /// Clears pending hints. Call it before each later check.
     pub(super) fn reset(&mut self) {
         self.writes.mark_unchanged();
         self.receivers.iter_mut().for_each(watch::Receiver::mark_unchanged);
         self.looked = Instant::now();
     }
 
-    /// Whether anything was written since the last look.
+    /// Returns whether anything was written since the last check.
     pub(super) fn has_any_write(&self) -> bool {
         has_changed(&self.writes)
     }
 
-    /// Waits for a hint since the last look. It is safe to cancel.
+    /// Waits until there is a hint newer than the last check. Cancel safe.
     pub(super) async fn next(&mut self, app: &App) {
         if self.receivers.iter().any(has_changed) {
             return;
         }
-        // If the queue or the room is gone, the next look reports that.
+        // If the queue or the room was deleted, the next check reports that.
         let topics = ask_from(app, self.follower.clone(), Level::Local, None).await;
         let topics = topics.unwrap_or_else(|_| vec![Topic::Journal]);
         if topics != self.topics {
             self.receivers = topics.iter().map(|topic| subscribe(app, *topic)).collect();
             self.topics = topics;
-            // The new receivers have missed it.
+            // The new receivers did not see writes made since the last check.
             if self.has_any_write() {
                 return;
             }
@@ -74,7 +75,7 @@ impl Hints {
             biased;
             (Ok(()), ..) = wanted => {}
             Ok(()) = any => {}
-            // The node has stopped, which ends the caller too.
+            // The node has stopped, which also stops the caller.
             else => std::future::pending().await,
         }
     }

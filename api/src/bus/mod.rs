@@ -1,7 +1,7 @@
-//! What a node does for the change feed, consumer groups and hooks (docs/BUS.md). The queues themselves are in the state.
+//! The node's part of the change feed, consumer groups and hooks (docs/BUS.md). The queues themselves are in the state.
 //!
-//! For groups: `poll` waits for changes, and `acks` gathers acknowledgements. For outgoing hooks, start at `runner`, which
-//! keeps a `driver` for each hook on the leader. A driver takes and settles deliveries, and `courier` posts them.
+//! For groups, `poll` waits for changes and `acks` batches acknowledgements. For outgoing hooks, start at `runner`,
+//! which runs a `driver` for each hook on the leader. A driver takes and settles deliveries, and `courier` posts them.
 //! `hints` wakes polls and drivers.
 
 pub(crate) mod acks;
@@ -26,12 +26,13 @@ use self::acks::Acks;
 use self::poll::Turns;
 pub(crate) use self::runner::run;
 
-/// The token in this path says who asks, not the headers.
+/// The route of incoming hooks. The token in the path identifies the caller instead of the headers.
 pub(crate) const INCOMING_ROUTE: &str = "/in/{token}";
 
-/// Requests of all hooks at once, besides one that each hook may always make. More wait.
+/// The maximum number of concurrent requests of all hooks, besides one that each hook may always make. Further requests
+/// wait.
 const REQUESTS_MAX: usize = 512;
-/// How long a node that stops tries to record what its hooks have delivered. What it fails to record is sent again.
+/// The time that a stopping node has to record its hooks' deliveries. Unrecorded deliveries are sent again.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Bus {
@@ -50,23 +51,23 @@ impl Bus {
         let counters = |name: &str, help: &str, label: &str| {
             let counters = IntCounterVec::new(Opts::new(name, help), &[label]).expect("the names are valid");
             let registered = registry.register(Box::new(counters.clone()));
-            registered.expect("a registry serves one router");
+            registered.expect("each router has its own registry");
             counters
         };
         let deliveries = counters(
             "quorate_consumer_deliveries_total",
-            "Deliveries that this node gave to members of groups.",
+            "Deliveries from this node to members of consumer groups.",
             "attempt",
         );
         let hook_outcomes = counters(
             "quorate_hook_requests_total",
-            "Requests of outgoing hooks, by what became of them.",
+            "Requests of outgoing hooks, by outcome.",
             "outcome",
         );
         let hooks_running = IntGauge::new("quorate_hooks_running", "Outgoing hooks that this node runs.")
             .expect("the name and help are valid");
         let registered = registry.register(Box::new(hooks_running.clone()));
-        registered.expect("a registry serves one router");
+        registered.expect("each router has its own registry");
         Self {
             acks: Acks::default(),
             turns: Turns::default(),
@@ -79,16 +80,16 @@ impl Bus {
         }
     }
 
-    /// Waits for the drivers, which have begun to stop.
+    /// Waits for the drivers to exit. They must already have been told to stop.
     pub(crate) async fn finish(&self) {
         self.drivers.close();
         if tokio::time::timeout(FINISH_TIMEOUT, self.drivers.wait()).await.is_err() {
-            tracing::debug!("the next leader may repeat the last requests of hooks");
+            tracing::debug!("the next leader may repeat the most recent hook requests");
         }
     }
 }
 
-/// A text that no other caller has.
+/// Returns a string that uniquely identifies the caller.
 pub(crate) fn scope_of(caller: &Caller) -> String {
     match caller {
         Caller::Root => "root".to_owned(),

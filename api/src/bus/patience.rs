@@ -1,4 +1,4 @@
-//! How long a room waits after a failure, and the breaker that spares a receiver which is down.
+//! The backoff for a room after a failed delivery, and the circuit breaker for a receiver that is down.
 
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
@@ -8,15 +8,15 @@ use tokio::time::{Instant, sleep_until};
 
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(300);
-/// A receiver may ask for a longer pause than ours, up to this.
+/// The longest pause that a receiver can request with `Retry-After`.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
-/// After so many failures in a row, the breaker opens.
+/// The number of consecutive failures that opens the breaker.
 const FAILURES_TO_OPEN: u32 = 10;
-/// Between probes. It is shorter than a room's longest pause, because all rooms wait for it.
+/// The longest pause between probes. It is shorter than a room's longest pause, because it blocks all rooms.
 const PROBE_PAUSE_MAX: Duration = Duration::from_secs(30);
 
-/// The pause after a delivery's `failures`th failure. `chance`, from 0 to 1, takes up to a quarter off, so that rooms
-/// which failed together do not come back together.
+/// Returns the pause after a delivery has failed `failures` times. `chance`, from 0 to 1, shortens it by up to a
+/// quarter, so that rooms that failed together do not retry together.
 pub(super) fn pause(failures: u32, retry_after: Option<Duration>, chance: f64) -> Duration {
     let own = doubled(failures.saturating_sub(1)).mul_f64(1.0 - chance / 4.0);
     own.max(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX))
@@ -26,24 +26,25 @@ fn doubled(times: u32) -> Duration {
     FIRST_PAUSE.saturating_mul(2_u32.saturating_pow(times)).min(PAUSE_MAX)
 }
 
-/// While it is open, one request at a time probes the receiver. The first success closes it.
+/// A circuit breaker. While it is open, one request at a time probes the receiver. The first success closes it.
 pub(super) struct Breaker {
     /// Held for a few instructions, never across an await.
     failed: Mutex<Failed>,
     is_open: watch::Sender<bool>,
-    /// Held by the probe. Rooms get it in turn, so one that always fails does not keep the breaker open.
+    /// Held during a probe. Rooms take turns, so a room that always fails cannot keep the breaker open.
     turn: tokio::sync::Mutex<()>,
 }
 
 #[derive(Default)]
 struct Failed {
     in_a_row: u32,
-    /// Only these lengthen the pause: many requests that were in flight together say no more than one.
+    /// The number of failed probes. Only probes lengthen the pause, because many concurrent failures say no more than
+    /// one.
     probes: u32,
     probe_at: Option<Instant>,
 }
 
-/// The right to make one request.
+/// Permission to make one request.
 pub(super) struct Pass<'a> {
     breaker: &'a Breaker,
     turn: Option<tokio::sync::MutexGuard<'a, ()>>,
@@ -80,7 +81,7 @@ impl Breaker {
 }
 
 impl Pass<'_> {
-    /// False if the breaker has opened since it gave the pass.
+    /// Returns `false` if the breaker has opened since it issued the pass.
     pub(super) fn holds(&self) -> bool {
         self.turn.is_some() || !*self.breaker.is_open.borrow()
     }

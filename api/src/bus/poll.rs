@@ -1,4 +1,4 @@
-//! Long polls for changes. They look at a bounded pace, however many hints they get.
+//! Long polls for changes. A poll checks at a limited rate, regardless of how many hints it gets.
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::Duration;
@@ -16,13 +16,14 @@ use crate::problem::Problem;
 use crate::replica::Level;
 use crate::request::{Call, ReadIntent};
 
-/// The least time between two looks of one poll.
+/// The minimum time between two checks of one poll.
 const PACE: Duration = Duration::from_millis(50);
-/// Groups share so many turns, by the hash of their names, so that no table grows with them.
+/// The number of mutexes that groups share by the hash of their names, so that memory does not grow with the number of
+/// groups.
 const TURNS: usize = 256;
 
-/// Members of a group that were woken together look one after the other. Otherwise each would propose a take for the one
-/// change that there is.
+/// Makes the members of a group that were woken together check one at a time. Otherwise each would propose a take for
+/// the same change.
 pub(super) struct Turns {
     hasher: RandomState,
     turns: Vec<Mutex<()>>,
@@ -40,14 +41,14 @@ impl Default for Turns {
 pub(crate) struct Poll<'a> {
     call: &'a Call,
     hints: Hints,
-    /// The node stops, or the caller's session ends.
+    /// Completes when the node stops or the caller's session ends.
     end: BoxFuture<'static, ()>,
     until: Instant,
     has_place: bool,
 }
 
 impl<'a> Poll<'a> {
-    /// It must be made before the first look, so that no change falls between the two.
+    /// Starts a poll. Call it before the first check, so that no change is missed in between.
     pub(crate) fn new(call: &'a Call, caller: &Caller, wait_ms: u64) -> Self {
         Self {
             call,
@@ -58,7 +59,7 @@ impl<'a> Poll<'a> {
         }
     }
 
-    /// Waits for a hint, or for `due`. False: the poll is over.
+    /// Waits for a hint, or until `due` has elapsed. Returns `false` if the poll is over.
     pub(crate) async fn again(&mut self, due: Option<Duration>) -> Result<bool, Problem> {
         let now = Instant::now();
         if now >= self.until {
@@ -74,7 +75,7 @@ impl<'a> Poll<'a> {
             () = sleep_until(wake_at) => wake_at == self.until,
             () = self.hints.next(&self.call.app) => false,
         };
-        // After unwanted writes it looks a last time, so that its answer has the present position.
+        // If there were unwanted writes, check one last time, so that the response has the current position.
         if is_over && !self.hints.has_any_write() {
             return Ok(false);
         }
@@ -85,7 +86,7 @@ impl<'a> Poll<'a> {
         Ok(true)
     }
 
-    /// None: the poll's time ended first.
+    /// Waits for the group's mutex. Returns `None` if the poll times out first.
     pub(crate) async fn turn(&mut self, group: &str) -> Option<MutexGuard<'a, ()>> {
         let call = self.call;
         let Turns { hasher, turns } = &call.app.bus.turns;
@@ -94,7 +95,8 @@ impl<'a> Poll<'a> {
     }
 }
 
-/// What the request waits for: the group in its path, or the changes that its query names. The route has checked both.
+/// Returns the request's target: the group in its path, or the changes that its query selects. The route has validated
+/// both.
 fn follower(call: &Call) -> Result<Follower, Problem> {
     if call.operation.path.contains("{group}") {
         return Ok(Follower::Queue(Queue::group(call.name("group")?)));
@@ -107,7 +109,7 @@ fn follower(call: &Call) -> Result<Follower, Problem> {
     }))
 }
 
-/// For a further read of a request, from this node's state and with a deadline of its own.
+/// Returns the options for a follow-up read of the same request: from this node's state, with a new deadline.
 pub(crate) fn locally(call: &Call) -> Result<ReadIntent, Problem> {
     let mut intent = call.read_intent(&call.params()?)?;
     intent.options.level = Level::Local;

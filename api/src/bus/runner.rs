@@ -1,4 +1,4 @@
-//! Keeps one driver running for each hook while this node leads.
+//! Keeps one driver running for each hook while this node is the leader.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -16,7 +16,8 @@ use crate::feed;
 use crate::push::ask_from;
 use crate::replica::{Level, RaftState};
 
-/// How often the node looks whether it leads. No write has to wake this task, except one that changes a hook.
+/// How often the node checks whether it is the leader. With this polling, only writes that change a hook need to wake
+/// the task.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 struct Running {
@@ -25,7 +26,7 @@ struct Running {
     task: JoinHandle<()>,
 }
 
-/// Runs for as long as the node serves.
+/// Runs until the node shuts down.
 pub(crate) async fn run(app: Weak<App>) {
     let Some(first) = app.upgrade() else { return };
     let (mut hints, mut shutdown) = (first.replica.watch(Topic::Hooks), feed::shutdown(&first));
@@ -51,15 +52,15 @@ pub(crate) async fn run(app: Weak<App>) {
         if running.is_empty() && !app.replica.has_hooks() {
             continue;
         }
-        // A new leader that has not applied everything yet gets a hint for each later change.
+        // A local read is enough: a new leader that is still applying entries gets a hint for each later change.
         match ask_from(&app, ListRunningHooks, Level::Local, None).await {
             Ok(hooks) => (running, is_stale) = (follow(&app, term, running, hooks), false),
-            Err(error) => tracing::debug!(%error, "hooks have to wait"),
+            Err(error) => tracing::debug!(%error, "failed to list hooks, retrying"),
         }
     }
 }
 
-/// Starts what is new or changed. What is not listed stops, because it is dropped.
+/// Starts drivers for new and changed hooks. The drivers of hooks that are not listed are dropped, which stops them.
 fn follow(
     app: &Arc<App>,
     term: u64,
@@ -83,7 +84,7 @@ fn start(app: &Arc<App>, term: u64, hook: RunningHook, old: Option<Running>) -> 
     let task = app.bus.drivers.spawn(async move {
         if let Some(Running { stop, task, .. }) = old {
             drop(stop);
-            // It first records what it has delivered, which would otherwise be sent again.
+            // Let the old driver record its deliveries first, or they would be sent again.
             let _ = task.await;
         }
         driver.await;

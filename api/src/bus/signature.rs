@@ -1,4 +1,4 @@
-//! The headers by which a receiver knows that a request is ours, as <https://www.standardwebhooks.com> has them.
+//! Signs hook requests as specified by <https://www.standardwebhooks.com>, so that receivers can verify them.
 
 use aws_lc_rs::hmac;
 use base64::Engine;
@@ -9,7 +9,7 @@ const ID: HeaderName = HeaderName::from_static("webhook-id");
 const TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");
 const SIGNATURE: HeaderName = HeaderName::from_static("webhook-signature");
 
-/// The secret in the form that the receivers' libraries take.
+/// Formats the secret as the receivers' libraries expect it.
 pub(crate) fn shown_secret(secret: &[u8]) -> String {
     format!("whsec_{}", STANDARD.encode(secret))
 }
@@ -21,7 +21,8 @@ impl Signer {
         Self(hmac::Key::new(hmac::HMAC_SHA256, secret))
     }
 
-    /// `id` is visible ASCII without a dot, because dots separate the signed parts. `now_s` is the time of this attempt.
+    /// Returns the signed headers. `id` must be visible ASCII without dots, because dots separate the signed parts.
+    /// `now_s` is the time of this attempt.
     pub(super) fn headers(&self, id: &str, now_s: i64, body: &[u8]) -> HeaderMap {
         let mut signed = hmac::Context::with_key(&self.0);
         signed.update(format!("{id}.{now_s}.").as_bytes());

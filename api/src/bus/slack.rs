@@ -1,5 +1,5 @@
-//! What tools post to Slack's incoming hooks, as the text of a message. The JSON is made canonical, and its parts are then
-//! slices of that text.
+//! Converts the payload of a Slack incoming webhook to the text of a message. The JSON is first made canonical, and its
+//! parts are then read as slices of that text.
 
 use quorate_state_machine::limits::TEXT_BYTES_MAX;
 
@@ -8,7 +8,8 @@ use crate::json::scan::{Outline, Part};
 use crate::problem::Problem;
 use crate::{json, percent};
 
-/// The body is JSON, or a form with the JSON in `payload`. Tools name either under any media type, so that is not asked.
+/// Returns the message text for a body that is JSON, or a form with JSON in `payload`. The media type is ignored,
+/// because tools send both under any type.
 pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
     let payload = match form_payload(body)? {
         Some(payload) => canonical(payload.as_bytes())?,
@@ -32,7 +33,7 @@ pub(crate) fn text_of(body: &[u8]) -> Result<String, Problem> {
     match text.pop() {
         None => Err(Problem::bad_request("there is no text in text, blocks or attachments")),
         Some(_) if text.len() > TEXT_BYTES_MAX => Err(Problem::too_large(format!(
-            "text, blocks and attachments make at most {TEXT_BYTES_MAX} bytes of text"
+            "text, blocks and attachments may add up to at most {TEXT_BYTES_MAX} bytes of text"
         ))),
         Some(_) => Ok(text),
     }
@@ -48,7 +49,7 @@ fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
     if body.trim_ascii_start().starts_with(b"{") {
         return Ok(None);
     }
-    // `curl -d 'payload={…}'` encodes nothing, so the JSON may hold a `&`, `+` or `%` of its own.
+    // `curl -d 'payload={…}'` does not encode anything, so the JSON may contain a literal `&`, `+` or `%`.
     let plain = body
         .strip_prefix(b"payload=")
         .and_then(|rest| str::from_utf8(rest).ok());
@@ -68,12 +69,12 @@ fn form_payload(body: &[u8]) -> Result<Option<String>, Problem> {
     Ok(Some(payload))
 }
 
-/// The elements, if it is a list.
+/// Returns the elements of a list, or nothing for any other value.
 fn each(list: Part<'_>) -> impl Iterator<Item = Part<'_>> {
     list.children().take_while(move |_| list.text.starts_with('['))
 }
 
-/// The values of these fields, if it is an object.
+/// Returns the values of the named fields. They are empty if `object` is not an object.
 fn fields<'a, const N: usize>(object: Part<'a>, names: [&str; N]) -> [Part<'a>; N] {
     let mut values = [Part::default(); N];
     let mut children = object.children().take_while(|_| object.text.starts_with('{'));
@@ -93,9 +94,10 @@ fn string(value: Part<'_>) -> Option<String> {
 }
 
 struct Lines {
-    /// The field `text`. Beside blocks it is often their summary for notifications, so a line that repeats it clears it.
+    /// The `text` field. Next to blocks it is often just their summary for notifications, so it is cleared if a line
+    /// repeats it.
     summary: String,
-    /// None of them is blank, and each has its line end. It stops growing once it is too long for a message.
+    /// The non-blank lines, each ending in a newline. Stops growing once it is too long for a message.
     all: String,
 }
 
@@ -135,7 +137,7 @@ impl Lines {
             self.pair(text, " ", url);
             each(own_fields).for_each(|field| self.text(field));
             self.pair(alt_text, " ", image_url);
-            // The canonical form bounds the depth.
+            // The canonical form limits the nesting depth, and with it this recursion.
             self.blocks(elements);
         }
     }
@@ -162,7 +164,7 @@ impl Lines {
     }
 }
 
-/// Of a string, a number, or one of Slack's text objects.
+/// Returns the plain text of a string, a number, or a Slack text object.
 fn words(text: Part<'_>) -> String {
     match text.text.bytes().next() {
         Some(b'"') => without_markup(&string(text).unwrap_or_default()),
@@ -172,7 +174,7 @@ fn words(text: Part<'_>) -> String {
     }
 }
 
-/// A piece of a line. Rich text has no markup.
+/// Returns the text of one rich text element. Rich text has no markup.
 fn rich_text(piece: Part<'_>) -> String {
     match fields(piece, ["text", "url", "name"]).map(string) {
         [Some(label), Some(url), _] => format!("{label} ({url})"),
@@ -182,7 +184,7 @@ fn rich_text(piece: Part<'_>) -> String {
     }
 }
 
-/// Slack writes a link as `<url|label>`, and so escapes `<`, `>` and `&`. All else stays as it is.
+/// Converts Slack's `<url|label>` links to plain text and unescapes `<`, `>` and `&`. Other markup is kept.
 fn without_markup(text: &str) -> String {
     let mut parts = text.split('<');
     let mut plain = parts.next().unwrap_or_default().to_owned();

@@ -1,5 +1,5 @@
-//! Changes as JSON, for the feed, deliveries, dead letters and hooks. The bytes have the form of `wire::BusChange`, but the
-//! data is written only once, as streams write it.
+//! Encodes changes as JSON for the change feed, deliveries, dead letters and hooks. The output has the format of
+//! `wire::BusChange`, but the data is encoded only once, in the same way as for streams.
 
 use quorate_state_machine::changes::{Content, Shown};
 use quorate_state_machine::{Revision, RoomChangeBody};
@@ -24,7 +24,8 @@ impl Object {
     }
 }
 
-/// What a hook posts: a `wire::HookEvent`. Only messages record when they changed, so other events have the time of sending.
+/// Encodes the body that a hook posts, a `wire::HookEvent`. Only messages record when they changed, so other events get
+/// the time of sending.
 pub(super) fn hook_event(change: Shown, now_ms: u64) -> Vec<u8> {
     let at_ms = match &change.content {
         Content::InRoom(RoomChangeBody::Message(message)) => Some(message.sent_at_ms),
@@ -39,7 +40,7 @@ pub(super) fn hook_event(change: Shown, now_ms: u64) -> Vec<u8> {
         .end()
 }
 
-/// None: the content is gone.
+/// Encodes the `data` field. Returns `None` if the content is gone.
 fn data(rev: Revision, room: &str, content: Content) -> Option<Vec<u8>> {
     let data = match content {
         Content::InRoom(body) => return sse::told(room, rev, body).map(|(_, data)| data),

@@ -1,16 +1,17 @@
-//! What fills one room stream. The feed pulls: it takes what comes after the last position, hands it
-//! to a small buffer in front of the socket, and waits for a hint that there is more. Nothing is queued
-//! per reader but that buffer, so a reader's slowness costs the node nothing, and after a bounded time it
-//! costs the reader his stream.
+//! Produces the events of one room stream.
 //!
-//! Where a reader takes it from: mostly from the room's tail, which one of those who follow the room has
-//! filled from the state, for all of them; one who is behind that asks the state by himself. Either way
-//! whether he may read is asked of the state each time.
+//! The feed pulls: it reads the changes after its last position, writes them to a small buffer in front of the socket,
+//! and waits for a hint that there are more. That buffer is the only queue per reader, so a slow reader costs the node
+//! nothing extra and is disconnected after a time-out.
 //!
-//! A small step is made at once. A large one waits for its turn, is made off the worker threads, and counts in the budget
-//! of answers until the connection has written it.
+//! A reader usually gets its events from the room's tail, a cache that one reader fills from the state for all readers.
+//! A reader that is behind the tail queries the state itself. In both cases, each step checks in the state that the
+//! reader may still read the room.
 //!
-//! `ring`: the tail of one room, as values. `tails`: who shares which. `outlet`: the way to the socket.
+//! A small step runs immediately. A large step waits for a permit, runs off the worker threads, and counts against the
+//! response budget until the connection has written it.
+//!
+//! `ring` holds the tail of one room, `tails` shares the tails among readers, and `outlet` leads to the socket.
 
 pub(crate) mod outlet;
 mod ring;
@@ -42,31 +43,32 @@ use crate::replica::{Level, ReadOptions, ReplicaError};
 use crate::revocation::revoked;
 use crate::sse;
 
-/// Items of the first query, before it is known how large they are.
+/// The number of items in the first query, when their size is still unknown.
 pub(crate) const FIRST_ITEMS: u32 = 32;
-/// Items of one query.
+/// The maximum number of items in one query.
 const ITEMS_MAX: u32 = 256;
-/// A step ends with the event that brings it to this: a few hundred small messages.
+/// A step ends with the event that reaches this size, which is a few hundred small messages.
 const QUERY_BYTES: usize = 256 << 10;
-/// Rows that a step reads at most, while it has a turn. If its items take more, it asks for an eighth of them.
+/// The maximum bytes of rows that a step reads while it holds a permit. If its items need more, it retries with an
+/// eighth of them.
 const ROWS_BYTES_MAX: usize = 8 << 20;
-/// A piece handed to the connection. A frame is never split, so one large message may exceed it.
+/// The target size of a piece passed to the connection. A frame is never split, so one large message may exceed it.
 const CHUNK_BYTES: usize = 16 << 10;
-/// How long to wait after a query that found the node briefly unable to answer.
+/// The delay before retrying a query that the node was temporarily unable to answer.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 pub(crate) struct Feed {
     pub(crate) app: Arc<App>,
     pub(crate) room: String,
     pub(crate) caller: Caller,
-    /// For the audit.
+    /// The origin of the request, for the audit.
     pub(crate) origin: Origin,
-    /// None for root.
+    /// `None` for root.
     pub(crate) rate_key: Option<RateKey>,
     pub(crate) room_id: RoomId,
-    /// Where the reader begins.
+    /// Where in the room's history the stream starts.
     pub(crate) cursor: RoomCursor,
-    /// The state in which the stream was opened.
+    /// The position of the state when the stream was opened.
     pub(crate) opened: Position,
     /// Counts against [`crate::Limits::streams_max`] for as long as the feed runs.
     pub(crate) place: Place,
@@ -74,19 +76,19 @@ pub(crate) struct Feed {
 
 /// Why a stream ends.
 pub(crate) enum End {
-    /// Shutdown, or a reader who may no longer read: nothing more to say.
+    /// The node is shutting down, or the reader has lost access. No final event is sent.
     Silent,
-    /// The reader is gone.
+    /// The reader has disconnected.
     Gone,
     Slow,
-    /// With the state in which the room is gone.
+    /// The room was deleted. Holds the position of a state without the room.
     Deleted(Position),
-    /// With the state that has no such position.
+    /// The reader's position has expired. Holds the state's current position.
     Expired(Position),
 }
 
 impl Feed {
-    /// Begins to deliver, with the first page if that was small enough to be read already. The body ends with the stream.
+    /// Starts the stream and returns its body. `first` is the first page, if it was small enough to be read in advance.
     pub(crate) fn start(self, first: Option<RoomChanges>) -> Body {
         let (outlet, body, last) = outlet::channel(
             self.app.limits.slow_consumer_after,
@@ -121,7 +123,7 @@ impl Feed {
             };
             let Err(end) = run.follow(first).await;
             if let Some(frame) = run.last_words(end) {
-                // The reader may be gone by now.
+                // The reader may have disconnected.
                 let _ = last.send(frame);
             }
         });
@@ -140,7 +142,7 @@ pub(crate) fn shutdown(app: &App) -> BoxFuture<'static, ()> {
     })
 }
 
-/// The node goes, or the reader's session has ended.
+/// Returns a future that completes when the node shuts down or the caller's session ends.
 pub(crate) fn end(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
     let (shutdown, revoked) = (shutdown(app), revoked(app, caller));
     Box::pin(async move {
@@ -163,53 +165,54 @@ struct Run {
     caller: Caller,
     rate_key: Option<RateKey>,
     origin: Origin,
-    /// He reads only because he is an admin, and the audit tells of it.
+    /// Whether the audit has recorded that this reader has access only as an admin.
     is_told: bool,
-    /// Everything up to here is in the outlet.
+    /// The position up to which all events are in the outlet.
     position: Position,
-    /// The messages behind this seq come first, and none was delivered yet. `position` is where the stream was opened.
+    /// If set, the replay of the messages after this seq has not begun, and `position` is where the stream was opened.
     after_seq: Option<Seq>,
-    /// The last answer to this reader alone was cut: there was more behind it already.
+    /// Whether this reader's last own query was truncated, so that more changes are waiting.
     is_behind: bool,
     /// When the last bookmark was written.
     bookmarked: Option<Instant>,
-    /// How many items the next query of this reader alone asks for.
+    /// The number of items for this reader's next own query.
     items: u32,
     shutdown: BoxFuture<'static, ()>,
     outlet: Outlet,
 }
 
-/// How a reader stands after a step.
+/// A reader's progress after a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stands {
-    /// Perhaps there is more: he looks again at once.
+    /// There may be more changes, so the reader checks again immediately.
     Behind,
     CaughtUp,
-    /// This node cannot say just now.
+    /// The node is temporarily unable to answer.
     Unknown,
 }
 
-/// What a query brings.
+/// The result of a query.
 enum Found {
     Changes(RoomChanges),
     TooLarge,
-    /// This node cannot say just now.
+    /// The node is temporarily unable to answer.
     Unknown,
 }
 
 impl Run {
     async fn follow(&mut self, first: Option<RoomChanges>) -> Result<Infallible, End> {
         let mut hints = self.follower.hints();
-        // What a bookmark promises is that all before it was delivered. Behind a seq that is so only once the replay is through.
+        // A bookmark promises that everything before it was delivered. For a stream that starts after a seq, that is
+        // true only once the replay is complete.
         if self.after_seq.is_none() {
             self.bookmark(self.position);
         }
-        // The first page may have been read before the tail began to listen, so it is looked for more in any case.
+        // The first page may have been read before the tail subscribed to hints, so the loop always checks for more.
         if let Some(first) = first {
             self.deliver_small(first).await?;
         }
         loop {
-            // Before the look: what happens after it wakes us, what happened before is found by it.
+            // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
             hints.mark_unchanged();
             let until = match self.step().await? {
                 Stands::Behind => continue,
@@ -225,7 +228,7 @@ impl Run {
         }
     }
 
-    /// Delivers what comes next, if there is something.
+    /// Delivers the next changes, if there are any.
     async fn step(&mut self) -> Result<Stands, End> {
         if self.after_seq.is_some() {
             return self.catch_up().await;
@@ -237,24 +240,24 @@ impl Run {
         };
         match look {
             Look::Pieces { pieces, next } => {
-                // Whether there are any or not: who may not read any more has no stream.
+                // Check even if there are no pieces, because losing access must end the stream.
                 if !self.may_read().await? {
                     return Ok(Stands::Unknown);
                 }
                 self.is_behind = false;
                 self.deliver_or_catch_up(pieces, next, true, Events::Shared).await
             }
-            // Nobody else would want what he asks for.
+            // A reader that is behind needs changes that no other reader wants.
             _ if self.is_behind => self.step_alone().await,
             Look::Elsewhere => self.step_alone().await,
             Look::Ask => self.step_for_all(false).await,
-            // What a bookmark says is of the state as it is then.
+            // A bookmark must reflect the current state, so query it first.
             _ if is_due => self.step_for_all(true).await,
             Look::Nothing => self.deliver(Vec::new(), self.position, false, None).await,
         }
     }
 
-    /// Asks the state for what comes behind this reader's position. Mostly that is little.
+    /// Queries the state for the changes after this reader's position, bypassing the tail. There are usually few.
     async fn step_alone(&mut self) -> Result<Stands, End> {
         self.app.turns.pace().await;
         let after = RoomCursor::After(self.position);
@@ -265,7 +268,8 @@ impl Run {
         }
     }
 
-    /// The same in a large step. It is boxed, because a stream that is current needs no memory for it.
+    /// Like `step_alone`, as a large step. The future is boxed, so that a stream that is up to date needs no memory for
+    /// it.
     fn catch_up(&mut self) -> BoxFuture<'_, Result<Stands, End>> {
         Box::pin(async move {
             self.flush().await?;
@@ -282,7 +286,7 @@ impl Run {
         })
     }
 
-    /// Meanwhile the reader hears that the stream lives.
+    /// Waits for a permit for a large step, and keeps the stream alive meanwhile.
     async fn backlog_turn(&mut self) -> Result<Turn, End> {
         let (app, caller) = (Arc::clone(&self.app), self.rate_key.clone());
         let mut turn = pin!(app.turns.of_backlog(&caller, &app.answers));
@@ -306,7 +310,7 @@ impl Run {
         }
     }
 
-    /// Reads and writes a large step. None when this node cannot say just now.
+    /// Reads and encodes a large step. Returns `None` if the node is temporarily unable to answer.
     async fn read_large(&mut self, after: RoomCursor, mut limit: u32) -> Result<Option<Page>, End> {
         let mut changes = loop {
             let bytes_max = if limit > 1 { ROWS_BYTES_MAX } else { usize::MAX };
@@ -316,7 +320,8 @@ impl Run {
                 Found::Unknown => return Ok(None),
             }
         };
-        // Behind a seq there are only messages. What has happened since the stream was opened has to come with its events.
+        // A query after a seq returns only messages. Stop at the position where the stream was opened, because later
+        // changes must include the other events too.
         let opened = self.position;
         if matches!(after, RoomCursor::AfterSeq(_)) && changes.next.revision > opened.revision {
             changes.items.retain(|item| item.position.revision <= opened.revision);
@@ -325,8 +330,8 @@ impl Run {
         Ok(Some(self.write(changes)))
     }
 
-    /// Asks the state for what comes behind the tail, puts it there, and takes what is new to this reader. Who finds
-    /// that another has asked meanwhile does not ask again, unless he `must`.
+    /// Extends the tail from the state and delivers the part that is new to this reader. Skips the query if another
+    /// reader has just made it, unless `must` is set.
     async fn step_for_all(&mut self, must: bool) -> Result<Stands, End> {
         let tail = self.follower.tail();
         let turn = tail.turn().await;
@@ -338,7 +343,7 @@ impl Run {
         let page = match self.query(cursor, limit, LARGE_BYTES).await? {
             Found::Changes(changes) => Some(self.write(changes)),
             Found::TooLarge => {
-                // It waits for no room of this reader's caller, because the others wait for it.
+                // Do not wait for space in this caller's budget, because the other readers are waiting for this query.
                 let app = Arc::clone(&self.app);
                 let _turn = app.turns.of_tail().await;
                 Box::pin(aside(self.read_large(cursor, limit))).await?
@@ -362,7 +367,7 @@ impl Run {
         page
     }
 
-    /// Takes a page that was read for this reader alone.
+    /// Unpacks a page that was read for this reader only, and updates the reader's progress.
     fn own(&mut self, page: Page) -> (Vec<Piece>, Position, bool) {
         let Page { written, next, more } = page;
         self.items = written.items_next.unwrap_or(self.items);
@@ -370,8 +375,8 @@ impl Run {
         (written.chunks.into_iter().map(Chunk::whole).collect(), next, more)
     }
 
-    /// Whether he may read the room, in a state that is no older than what the tail has. False when this node cannot
-    /// say just now.
+    /// Checks that the reader may read the room, in a state at least as new as the tail. Returns `false` if the node is
+    /// temporarily unable to answer, and an error if the reader has lost access.
     async fn may_read(&mut self) -> Result<bool, End> {
         if self.caller == Caller::Root {
             return Ok(true);
@@ -380,7 +385,7 @@ impl Run {
         Ok(matches!(found, Found::Changes(_)))
     }
 
-    /// What comes next, if it takes no more than so many bytes of rows.
+    /// Reads the next changes, unless they need more than `bytes_max` bytes of rows.
     async fn query(&mut self, after: RoomCursor, limit: u32, bytes_max: usize) -> Result<Found, End> {
         let changes = GetChanges {
             room: self.room.clone(),
@@ -388,7 +393,7 @@ impl Run {
             limit,
         };
         let deadline = std::time::Instant::now() + self.app.limits.request_timeout;
-        // This node's own state is enough: the reader is promised order and completeness, not haste.
+        // A local read is enough: a stream guarantees order and completeness, not freshness.
         let options = ReadOptions {
             deadline,
             level: Level::Local,
@@ -402,13 +407,13 @@ impl Run {
             }
             Err(_) => return Err(End::Silent),
         };
-        // He may have left the room since the stream began.
+        // An admin may have left the room since the stream began, so check on every query.
         self.is_told =
             answered.as_admin && (self.is_told || self.app.note_stream(&self.caller, &self.origin, &self.room));
         let state = position_of(&answered);
         match answered.answer {
             Ok(page) => {
-                // A room made anew under the same name is another room.
+                // A room that was recreated with the same name is a different room.
                 if page.room == self.room_id {
                     Ok(Found::Changes(page))
                 } else {
@@ -417,7 +422,7 @@ impl Run {
             }
             Err(rejection) if rejection.code == Code::PositionExpired => Err(End::Expired(state)),
             Err(rejection) if rejection.code == Code::NotFound => Err(End::Deleted(state)),
-            // No longer a member, or no longer a user.
+            // The reader has left the room or was deleted.
             Err(_) => Err(End::Silent),
         }
     }
@@ -428,7 +433,7 @@ impl Run {
         self.deliver_or_catch_up(pieces, next, more, Events::Own).await
     }
 
-    /// Large pieces that find no room in the budget are let go, and read again when there is room.
+    /// Delivers the pieces. If they are large and the budget has no space, drops them and reads them again when it has.
     async fn deliver_or_catch_up(
         &mut self,
         pieces: Vec<Piece>,
@@ -447,7 +452,7 @@ impl Run {
         self.deliver(pieces, next, more, share).await
     }
 
-    /// Hands over what there is up to `next`.
+    /// Passes the pieces to the outlet and advances the position to `next`.
     async fn deliver(
         &mut self,
         pieces: Vec<Piece>,
@@ -502,7 +507,7 @@ impl Run {
         }
     }
 
-    /// The frame that says why the stream ends, where there is something to say.
+    /// Returns the final frame that explains why the stream ends, if that reason has one.
     fn last_words(&self, end: End) -> Option<Bytes> {
         let mut frame = BytesMut::new();
         match end {

@@ -1,4 +1,4 @@
-//! The way from a feed to its connection.
+//! The buffer between a feed and its connection.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -16,30 +16,30 @@ use super::End;
 use super::ring::Piece;
 use crate::budget::Share;
 
-/// Pieces between feed and connection. When they are full, the feed waits, and after
-/// [`crate::Limits::slow_consumer_after`] it gives up.
+/// The capacity of the channel to the connection, in pieces. When it is full, the feed waits, and gives up after
+/// [`crate::Limits::slow_consumer_after`].
 const PIECES: usize = 4;
-/// Smaller pieces are copied together where there are several: a write to the socket costs more than that.
+/// Pieces below this size are merged when there are several, because a socket write costs more than the copy.
 const COPIED_BYTES_MAX: usize = CHUNK_BYTES / 4;
 
-/// Frames on their way to the connection.
+/// The sending side of a stream, which buffers frames and passes them to the connection.
 pub(crate) struct Outlet {
     pieces: mpsc::Sender<Bytes>,
-    /// Whole frames that were not handed over yet. Empty, and without memory, while the feed waits for news.
+    /// Complete frames that were not sent yet. Empty and unallocated while the feed waits for changes.
     buffer: BytesMut,
-    /// How many of them are events of the room.
+    /// The number of frames in `buffer` that are events.
     events: usize,
     /// The position of the last frame in `buffer`.
     buffered: Option<Position>,
-    /// The position of the last frame that was handed over.
+    /// The position of the last frame that was passed to the connection.
     sent: Option<Position>,
-    /// Of the large step that is being handed over.
+    /// The budget share of the large step that is being sent.
     share: Option<Arc<Share>>,
     patience: Duration,
     delivered: IntCounter,
 }
 
-/// A piece that keeps its step's share until the connection has written it.
+/// A piece that holds its step's budget share until the connection has written it.
 struct Counted {
     frames: Bytes,
     _share: Arc<Share>,
@@ -51,7 +51,8 @@ impl AsRef<[u8]> for Counted {
     }
 }
 
-/// A new outlet; the body that shows what goes in; and what is said last, also to a reader who is too slow.
+/// Returns an outlet, the response body that it feeds, and a sender for a final frame. The final frame is queued even
+/// if the reader is too slow.
 pub(crate) fn channel(patience: Duration, delivered: IntCounter) -> (Outlet, Body, oneshot::Sender<Bytes>) {
     let (pieces, received) = mpsc::channel(PIECES);
     let (last, last_received) = oneshot::channel();
@@ -72,7 +73,7 @@ pub(crate) fn channel(patience: Duration, delivered: IntCounter) -> (Outlet, Bod
 /// The connection's end of a feed.
 type Inlet = (mpsc::Receiver<Bytes>, Option<oneshot::Receiver<Bytes>>);
 
-/// What was buffered, then the last words, then the end.
+/// Yields the queued pieces, then the final frame, and then ends.
 async fn next_piece((mut received, mut last): Inlet) -> Option<(Result<Bytes, Infallible>, Inlet)> {
     let piece = match received.recv().await {
         Some(piece) => piece,
@@ -82,34 +83,34 @@ async fn next_piece((mut received, mut last): Inlet) -> Option<(Result<Bytes, In
 }
 
 impl Outlet {
-    /// The pieces that are handed over from now on count against this share.
+    /// Makes subsequent pieces hold this share until they are written.
     pub(crate) fn count_against(&mut self, share: Option<Share>) {
         self.share = share.map(Arc::new);
     }
 
-    /// Hands over a frame that may be left out, if there is room for it.
+    /// Sends an optional frame, or drops it if the channel is full.
     pub(super) fn offer(&self, frame: BytesMut) {
         let _ = self.pieces.try_send(frame.freeze());
     }
 
-    /// Frames that are the reader's own, up to the position, go behind what is in.
+    /// Appends frames that are specific to this reader and end at `position`.
     pub(crate) fn write(&mut self, position: Position, write: impl FnOnce(&mut BytesMut)) {
         write(&mut self.buffer);
         self.buffered = Some(position);
     }
 
-    /// The same, for an event.
+    /// Like `write`, and counts the frame as an event.
     pub(crate) fn event(&mut self, position: Position, write: impl FnOnce(&mut BytesMut)) {
         self.write(position, write);
         self.events += 1;
     }
 
-    /// More is not taken in before what there is was handed over.
+    /// Returns whether the buffer must be flushed before more is written.
     pub(crate) fn is_full(&self) -> bool {
         self.buffer.len() >= CHUNK_BYTES
     }
 
-    /// Hands all pieces over, or takes them in until [`Outlet::flush`].
+    /// Sends the pieces. Small ones may stay buffered until [`Outlet::flush`].
     pub(super) async fn put(&mut self, pieces: Vec<Piece>) -> Result<(), End> {
         let is_alone = pieces.len() == 1;
         for piece in pieces {
@@ -166,12 +167,12 @@ impl Outlet {
         Ok(())
     }
 
-    /// The position of the last frame that was handed over.
+    /// Returns the position of the last frame that was passed to the connection.
     pub(crate) fn sent(&self) -> Option<Position> {
         self.sent
     }
 
-    /// Returns when the reader has gone.
+    /// Waits until the reader disconnects.
     pub(crate) async fn closed(&self) {
         self.pieces.closed().await;
     }

@@ -1,5 +1,5 @@
-//! The newest changes of one room, written out once for all who follow it. Decides only; who asks the
-//! state, and when, is in [`super::tails`] and [`super`].
+//! The newest changes of one room, encoded once for all its readers. This module does no IO; [`super::tails`] and
+//! [`super`] decide which reader queries the state, and when.
 
 use std::collections::VecDeque;
 
@@ -9,30 +9,30 @@ use quorate_state_machine::{Position, Revision, RoomChange, RoomChangeBody, Room
 use super::{CHUNK_BYTES, FIRST_ITEMS, ITEMS_MAX, QUERY_BYTES};
 use crate::sse;
 
-/// What is kept of one room, or its newest chunk if that is larger: as much as one question to the state brings.
-/// Those who were woken together are behind each other by less; whoever is further behind asks the state by himself.
+/// The maximum bytes cached per room, equal to the result of one query. The newest chunk is kept even if it is larger.
+/// Readers that were woken together are less than this apart; a reader further behind queries the state itself.
 pub(super) const ROOM_BYTES_MAX: usize = QUERY_BYTES;
 
-/// Frames in one allocation of about [`CHUNK_BYTES`], which a reader who holds a part of it keeps in memory.
+/// Frames in one allocation of about [`CHUNK_BYTES`]. A reader that holds any part keeps the whole allocation alive.
 #[derive(Debug)]
 pub(super) struct Chunk {
     frames: Bytes,
-    /// Of each frame: the position behind it, and where it ends.
+    /// For each frame, the position after it and its end offset in `frames`.
     ends: Vec<(Position, usize)>,
-    /// What it takes of memory.
+    /// The memory that the chunk uses.
     bytes: usize,
-    /// Its last frame is the room's last.
+    /// Whether its last frame is the room's final event.
     is_last: bool,
 }
 
-/// A part of a chunk, on its way to a reader.
+/// A part of a chunk that is being sent to a reader.
 #[derive(Debug, PartialEq)]
 pub(super) struct Piece {
     pub(super) frames: Bytes,
     pub(super) events: usize,
-    /// Behind its last frame.
+    /// The position after its last frame.
     pub(super) position: Position,
-    /// The room ends with it.
+    /// Whether it ends with the room's final event.
     pub(super) is_last: bool,
 }
 
@@ -42,7 +42,7 @@ impl Chunk {
         *end
     }
 
-    /// What a reader at the position has not got of it.
+    /// Returns the part of the chunk that a reader at `position` has not received yet.
     fn after(&self, position: Position) -> Option<Piece> {
         let seen = self.ends.partition_point(|(end, _)| place(*end) <= place(position));
         let start = match seen.checked_sub(1) {
@@ -67,26 +67,26 @@ impl Chunk {
     }
 }
 
-/// An answer of the state as it is sent.
+/// The changes from one query, encoded as frames.
 #[derive(Debug, Default)]
 pub(super) struct Written {
     pub(super) chunks: Vec<Chunk>,
     pub(super) events: usize,
-    /// How many items the next question should ask for, by the size of these.
+    /// The number of items for the next query, estimated from the size of these.
     pub(super) items_next: Option<u32>,
-    /// What was written out before may say what is so no more: a message has another text, or none.
+    /// Whether a message was edited or redacted, which may make previously encoded frames stale.
     rewrites: bool,
 }
 
-/// An answer of the state, written.
+/// An encoded page of changes.
 pub(super) struct Page {
     pub(super) written: Written,
-    /// It has everything up to here.
+    /// The position up to which the page is complete.
     pub(super) next: Position,
     pub(super) more: bool,
 }
 
-/// The page ends with the change that brings it to [`QUERY_BYTES`].
+/// Encodes a page. It is truncated after the change that brings it to [`QUERY_BYTES`].
 pub(super) fn page(room: &str, changes: RoomChanges) -> Page {
     let RoomChanges { items, next, more, .. } = changes;
     let count = items.len();
@@ -145,39 +145,39 @@ fn chunk(frames: BytesMut, mut ends: Vec<(Position, usize)>, is_last: bool) -> C
     }
 }
 
-/// Positions of one epoch in their order.
+/// Returns the sort key of a position within its epoch.
 fn place(position: Position) -> (Revision, u32) {
     (position.revision, position.index)
 }
 
-/// All that the revision did is behind the position.
+/// Returns whether all changes of `revision` are at or before `position`.
 fn covers(position: Position, revision: Revision) -> bool {
     place(position) >= (revision, Position::WHOLE)
 }
 
-/// What a reader finds.
+/// The result of checking the ring for a reader.
 #[derive(Debug, PartialEq)]
 pub(super) enum Look {
-    /// He has all that this node was told of.
+    /// The reader has every change that this node knows of.
     Nothing,
-    /// These, and nothing else up to `next`.
+    /// These pieces are all the changes up to `next`.
     Pieces { pieces: Vec<Piece>, next: Position },
-    /// The state has to be asked what comes behind the ring.
+    /// The ring is out of date and must be extended from the state.
     Ask,
-    /// He is not where the ring is, and asks the state by himself.
+    /// The reader's position is outside the ring, so the reader must query the state itself.
     Elsewhere,
 }
 
 #[derive(Debug)]
 pub(super) struct Ring {
-    /// From where to where `chunks` have everything. None: nothing was asked yet.
+    /// The range of positions that `chunks` covers completely. `None` before the first query.
     span: Option<(Position, Position)>,
-    /// As the state showed them when it was asked what comes behind the last one.
+    /// The encoded changes, with the content that they had when the newest chunk was read.
     chunks: VecDeque<Chunk>,
     bytes: usize,
-    /// The last answer was cut: there was more behind it already.
+    /// Whether the last query was truncated, so that more changes are waiting.
     more: bool,
-    /// How many items the next question asks for.
+    /// The number of items for the next query.
     items: u32,
 }
 
@@ -198,8 +198,9 @@ impl Ring {
         self.bytes
     }
 
-    /// For a reader at the position, who is there because there was nothing behind it, when `told` is the last change of the room that watchers heard of. What is in
-    /// the ring is handed out only while nothing newer is known: else a text could be told that was taken away since.
+    /// Returns what the ring has for a reader that had caught up at `position`. `told` is the room's latest revision
+    /// that watchers were notified of. Pieces are returned only while no newer change is known, because that change
+    /// could have redacted a cached text.
     pub(super) fn look(&self, position: Position, told: Revision) -> Look {
         let Some((from, to)) = self.span else {
             return Look::Ask;
@@ -222,7 +223,7 @@ impl Ring {
         }
     }
 
-    /// What comes behind the position, which is within the span.
+    /// Returns the pieces after `position`, which must be within the span.
     fn after(&self, position: Position) -> Vec<Piece> {
         let seen = self
             .chunks
@@ -233,14 +234,16 @@ impl Ring {
             .collect()
     }
 
-    /// Behind which position, and how much, a reader at `position` asks on behalf of all.
+    /// Returns the start position and item limit of the query that a reader at `position` makes for all readers.
     pub(super) fn question(&self, position: Position) -> (Position, u32) {
         (self.span.map_or(position, |(_, to)| to), self.items)
     }
 
-    /// Takes in what the state answered to a question behind `after`, and gives the reader at `position` his part of
-    /// what there is then. None: he looks again. Where it does not reach him, it begins anew where he is; where it
-    /// now begins behind him, because a text has changed, the state tells him what he has not got.
+    /// Appends the result of a query that started at `after`, and returns the pieces for the reader at `position`.
+    ///
+    /// Returns `None` if the reader must check again. If the result ends before the reader's position, the ring
+    /// restarts there. If an edit or redaction made the ring start after the reader's position, the reader must query
+    /// the state.
     pub(super) fn extend(
         &mut self,
         after: Position,
@@ -275,14 +278,14 @@ impl Ring {
         mine
     }
 
-    /// Nothing is kept, and what comes behind the position is to come.
+    /// Empties the ring and restarts it at `position`.
     fn clear(&mut self, position: Position) {
         self.chunks.clear();
         self.bytes = 0;
         self.span = Some((position, position));
     }
 
-    /// Gives its memory back. Who is not at its end asks the state.
+    /// Frees the cached chunks. Readers that are not at the ring's end must then query the state.
     pub(super) fn forget(&mut self) {
         if let Some((_, to)) = self.span {
             self.clear(to);
@@ -313,7 +316,7 @@ pub(super) mod testing {
         RoomChange { position, body }
     }
 
-    /// One change a revision.
+    /// Returns one change per revision.
     pub(in super::super) fn room_changes(revisions: RangeInclusive<u64>) -> Vec<RoomChange> {
         revisions.map(|revision| change(at(revision))).collect()
     }

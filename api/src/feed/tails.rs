@@ -1,4 +1,4 @@
-//! Who follows which room on this node, and what is kept of these rooms for them.
+//! Tracks the readers of each room on this node, and the cached tail that they share.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -10,14 +10,13 @@ use tokio::sync::watch;
 use super::ring::{Look, Piece, Ring, Written};
 use crate::metrics::Metrics;
 
-/// What is kept of all rooms together; beyond it, those that have been quiet for longest are forgotten, and whoever
-/// is behind there asks the state. 10,000 rooms have 3 KiB each then: some messages.
+/// The maximum bytes of all tails. Beyond it, the tails of the longest-idle rooms are evicted, and readers that are
+/// behind there query the state. With 10,000 rooms, each gets 3 KiB, which is a few messages.
 const BYTES_MAX: usize = 32 << 20;
 
-/// The tails of all rooms that somebody follows.
+/// The tails of all rooms that have readers.
 pub(crate) struct Tails {
-    /// Held for a look-up, or for as long as a page is put in or thrown away; never across an await. Taken before
-    /// the lock of a ring.
+    /// Held for a look-up, or while a page is added or evicted; never across an await. Must be locked before a ring.
     rooms: Mutex<Rooms>,
     bytes_max: usize,
     bytes: IntGauge,
@@ -26,7 +25,7 @@ pub(crate) struct Tails {
 #[derive(Default)]
 struct Rooms {
     followed: HashMap<RoomId, Followed>,
-    /// The rooms of which something is kept, by when something was last put in.
+    /// The rooms with a non-empty tail, ordered by their last update.
     by_age: BTreeMap<u64, RoomId>,
     ages: u64,
     bytes: usize,
@@ -41,15 +40,15 @@ struct Followed {
 /// The newest changes of one room.
 pub(crate) struct Tail {
     room: RoomId,
-    /// Held for a look or a change, never across an await.
+    /// Held to read or update the ring, never across an await.
     ring: Mutex<Ring>,
-    /// Held by the reader who asks the state on behalf of all. It is not held towards any socket.
+    /// Held by the reader that queries the state for all readers. Never held while waiting for a socket.
     asking: tokio::sync::Mutex<()>,
-    /// Taken before the state is first asked, so that nothing happens in between.
+    /// Subscribed before the first query, so that no change is missed in between.
     hints: watch::Receiver<u64>,
 }
 
-/// A reader's hold on a tail, which goes with its last reader.
+/// A reader's handle to a tail. The tail is dropped with its last reader.
 pub(crate) struct Follower {
     tails: Arc<Tails>,
     tail: Arc<Tail>,
@@ -72,7 +71,7 @@ impl Tails {
         self.rooms.lock().expect("nothing panics while it holds the lock")
     }
 
-    /// `hints` are taken for the first reader of the room.
+    /// Adds a reader to the room. `hints` is called only for the room's first reader.
     pub(crate) fn follow(self: &Arc<Self>, room: RoomId, hints: impl FnOnce() -> watch::Receiver<u64>) -> Follower {
         let mut rooms = self.rooms();
         let followed = rooms.followed.entry(room).or_insert_with(|| Followed {
@@ -108,7 +107,7 @@ impl Tails {
         self.bytes.set(gauge(rooms.bytes));
     }
 
-    /// Changes the ring of a room, and forgets the quietest rooms where it has grown too much for all.
+    /// Updates a room's ring, and evicts the longest-idle rooms if the total size exceeds the limit.
     fn change<R>(&self, tail: &Tail, change: impl FnOnce(&mut Ring) -> R) -> R {
         let mut rooms = self.rooms();
         let (changed, before, after) = {
@@ -129,7 +128,7 @@ fn gauge(bytes: usize) -> i64 {
 }
 
 impl Rooms {
-    /// The room is the youngest from now on, if something is kept of it.
+    /// Marks the room as the most recently updated, or removes it from the order if its tail is empty.
     fn touch(&mut self, room: RoomId, is_kept: bool) {
         let Some(followed) = self.followed.get_mut(&room) else {
             return;
@@ -142,7 +141,7 @@ impl Rooms {
         }
     }
 
-    /// False when nothing is kept.
+    /// Evicts the least recently updated tail. Returns `false` if all tails are empty.
     fn forget_oldest(&mut self) -> bool {
         let Some((_, room)) = self.by_age.pop_first() else {
             return false;
@@ -161,7 +160,7 @@ impl Tail {
         self.ring.lock().expect("nothing panics while it holds the lock")
     }
 
-    /// Whoever holds it asks the state on behalf of all.
+    /// Waits for the exclusive right to query the state for all readers.
     pub(super) async fn turn(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.asking.lock().await
     }
@@ -172,13 +171,13 @@ impl Follower {
         self.tail.hints.clone()
     }
 
-    /// The last change of the room that this node was told of.
+    /// Returns the room's latest revision that this node was notified of.
     pub(super) fn told(&self) -> Revision {
         Revision(*self.tail.hints.borrow())
     }
 
     pub(super) fn look(&self, position: Position) -> Look {
-        // First what is known: the ring may become newer meanwhile, and not older.
+        // Read the revision first, because the ring can only become newer in the meantime.
         let told = self.told();
         self.tail.ring().look(position, told)
     }
@@ -216,7 +215,7 @@ mod tests {
     use super::super::ring::testing::{at, room_changes};
     use super::*;
 
-    /// Somebody who follows the room, and has put `changes` into its tail.
+    /// Returns a reader of the room that has put `changes` changes into its tail.
     fn fill(tails: &Arc<Tails>, room: u64, changes: u64) -> Follower {
         let follower = tails.follow(RoomId(room), || watch::channel(changes).1);
         let written = super::super::ring::write("hall", room_changes(1..=changes));
@@ -238,7 +237,7 @@ mod tests {
         };
         let tails = Tails::with(2 * one_room, gauge.clone());
         let (first, second) = (fill(&tails, 1, 10), fill(&tails, 2, 10));
-        // The first one is the younger from now on.
+        // Make the first room the most recently updated.
         first.extend(
             at(10),
             super::super::ring::write("hall", Vec::new()),
@@ -249,10 +248,10 @@ mod tests {
         let third = fill(&tails, 3, 10);
         assert_eq!([&first, &second, &third].map(kept), [true, false, true]);
         assert_eq!(second.look(at(0)), Look::Elsewhere);
-        assert_eq!(second.look(at(10)), Look::Nothing, "who is at its end loses nothing");
+        assert_eq!(second.look(at(10)), Look::Nothing, "a reader at the end is unaffected");
         assert_eq!(usize::try_from(gauge.get()).unwrap(), 2 * one_room);
-        // A tail is there as long as one of its readers.
-        let again = tails.follow(RoomId(3), || unreachable!("the tail has its hints"));
+        // A tail lives as long as any of its readers.
+        let again = tails.follow(RoomId(3), || unreachable!("the tail is already subscribed"));
         drop(third);
         assert!(kept(&again));
         drop((first, second, again));

@@ -1,4 +1,4 @@
-//! The body of an upload on its way to the store: bounded in size and pace, and never whole in memory.
+//! Streams an upload's body to the store, with limits on size and speed. The body is never in memory as a whole.
 
 use std::io;
 use std::time::Duration;
@@ -16,9 +16,10 @@ use crate::config::Limits;
 use crate::file_store::{FileStore, PutError};
 use crate::problem::{Kind, Problem};
 
-/// What is kept to tell the type. A camera writes much before a picture's size.
+/// The leading bytes that are kept to detect the type and picture size. Cameras write a lot of metadata before the
+/// size.
 const HEAD_BYTES: usize = 256 << 10;
-/// So many bytes must come in each [`Limits::body_read_timeout`] of waiting, else 408.
+/// The bytes that must arrive per [`Limits::body_read_timeout`] of waiting; otherwise the upload gets 408.
 const STRETCH_BYTES: u64 = 32 << 10;
 
 pub(crate) struct Incoming<'a> {
@@ -26,7 +27,8 @@ pub(crate) struct Incoming<'a> {
     limits: &'a Limits,
     quota_left_bytes: u64,
     bytes: u64,
-    /// For the present stretch. Time that the store takes is not the sender's.
+    /// The time spent waiting for the current `STRETCH_BYTES`. Time spent in the store does not count against the
+    /// sender.
     waited: Duration,
     pub(crate) head: Vec<u8>,
     refused: Option<Problem>,
@@ -45,7 +47,7 @@ impl<'a> Incoming<'a> {
         }
     }
 
-    /// `arrived` is told the size with the last byte, before the store has made its copies.
+    /// Stores the upload. Calls `arrived` with its size after the last byte, before the store has replicated it.
     pub(crate) async fn store(
         &mut self,
         store: &dyn FileStore,
@@ -72,7 +74,7 @@ impl<'a> Incoming<'a> {
         })
     }
 
-    /// What it is, without storing it.
+    /// Returns the upload's digest and size without storing it.
     pub(crate) async fn measure(&mut self) -> Result<Content, Problem> {
         let mut hash = Sha256::new();
         while let Some(piece) = self.piece().await? {
@@ -90,7 +92,7 @@ impl<'a> Incoming<'a> {
             self.limits.body_read_timeout.saturating_sub(self.waited),
         );
         let frame = tokio::time::timeout(time, self.body.frame()).await;
-        let Some(frame) = frame.map_err(|_| Problem::new(Kind::BodyTimeout, "the file came too slowly"))? else {
+        let Some(frame) = frame.map_err(|_| Problem::new(Kind::BodyTimeout, "the file arrived too slowly"))? else {
             return Ok(None);
         };
         let frame = frame.map_err(|error| Problem::bad_request(format!("failed to read the body: {error}")))?;
@@ -114,7 +116,7 @@ impl<'a> Incoming<'a> {
 
 pub(crate) fn check_size(bytes: u64, limits: &Limits) -> Result<(), Problem> {
     match limits.file_bytes_max {
-        bytes_max if bytes > bytes_max => Err(Problem::too_large(format!("a file has at most {bytes_max} bytes"))),
+        bytes_max if bytes > bytes_max => Err(Problem::too_large(format!("a file may have at most {bytes_max} bytes"))),
         _ => Ok(()),
     }
 }

@@ -1,5 +1,5 @@
-//! Links for `<img>` and `<video>`, which send no token. A link names a user and a time, signed with a key in the file's
-//! row: every node can check it, and making one writes nothing.
+//! Signed links for `<img>` and `<video>`, which cannot send a token. A link contains a user and an expiry time, signed
+//! with a key in the file's row. So every node can verify a link, and creating one needs no write.
 
 use std::fmt;
 
@@ -11,13 +11,14 @@ use quorate_state_machine::files::LinkKey;
 
 use crate::params::number;
 
-/// The route that takes links.
+/// The route that accepts links.
 pub(crate) const ROUTE: &str = "/v1/files/{file}";
 const GOOD_FOR_S: u64 = 15 * 60;
 
 pub(crate) struct Link {
     pub(crate) user: UserId,
-    /// By the nodes' wall clocks: the replicated one stands still while a cluster is down.
+    /// The expiry time on the nodes' wall clocks. The replicated clock would not do, as it stops while the cluster is
+    /// down.
     pub(crate) expires_s: u64,
     signature: Vec<u8>,
 }
@@ -70,7 +71,7 @@ impl fmt::Display for Link {
     }
 }
 
-/// Whether a link says who asks.
+/// Returns whether the request authenticates with a signed link.
 pub(crate) fn is_in(route: &str, query: Option<&str>) -> bool {
     route == ROUTE
         && query

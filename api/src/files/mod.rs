@@ -1,4 +1,4 @@
-//! Files between HTTP and the store of their bytes. `routes::files` has the paths.
+//! Uploads and downloads, between HTTP and the file store. The routes are in `routes::files`.
 
 pub(crate) mod incoming;
 pub(crate) mod link;
@@ -16,7 +16,7 @@ use self::shares::Shares;
 use self::unrecorded::Unrecorded;
 use crate::config::Limits;
 
-/// What all requests for files share.
+/// The state that all file requests share.
 pub(crate) struct Files {
     pub(crate) uploads: Shares,
     pub(crate) downloads: Shares,
@@ -48,7 +48,7 @@ pub(crate) fn shown(file: File) -> wire::File {
     }
 }
 
-/// As with attributes, what cannot be read must not spoil the whole page.
+/// Returns a message's files. As with attributes, undecodable data is skipped so that it does not fail the whole page.
 pub(crate) fn of_message(packed: &[u8]) -> Vec<wire::File> {
     unpack(packed).unwrap_or_default().into_iter().map(shown).collect()
 }

@@ -1,5 +1,5 @@
-//! Smaller pictures, made when they are asked for and kept in memory. A small file may hold a huge picture, so every step
-//! has a bound.
+//! Thumbnails, created on demand and cached in memory. A small file may decode to a huge picture, so every step has a
+//! limit.
 
 mod cost;
 mod lossless;
@@ -24,31 +24,32 @@ use super::shares::Share;
 use crate::file_store::FileStore;
 use crate::problem::{Kind, Problem};
 
-/// The longest side that is made.
+/// The maximum width or height of a thumbnail.
 pub(crate) const SIDE_MAX: u32 = 2048;
-/// Of the original: its file, its pixels (a phone's 50 megapixels fit), and their memory with what the decoder needs.
-/// More is 422. The smaller picture takes the place of the file.
+/// Limits on the original: its file size, its pixels (a phone's 50 megapixels fit), and the memory for the pixels plus
+/// the decoder. Exceeding one gives 422. The thumbnail is made after the file is freed, so it needs no extra memory.
 const FILE_BYTES_MAX: u64 = 32 << 20;
 const PIXELS_MAX: u64 = 52_000_000;
 const DECODED_BYTES_MAX: u64 = 160 << 20;
-/// What the decoder of PNG may take for a row, and for profiles and texts, which are compressed.
+/// The memory that the PNG decoder may use for a row and for compressed profiles and texts.
 const PNG_EXTRA_BYTES_MAX: u64 = 8 << 20;
-/// What a decoder may take only to tell a picture's size.
+/// The memory that a decoder may use just to read a picture's dimensions.
 const HEADER_BYTES_MAX: u64 = 4 << 20;
-/// Pictures at work: one for each four cores, and at most so many. Others wait, each with a place among the downloads.
+/// One picture per four cores is processed at a time, up to this maximum. Other requests wait, each
+/// holding a download permit.
 const AT_ONCE_MAX: usize = 4;
-/// To wait for a turn, fetch the original and make it smaller; then 429. A decoder cannot be interrupted: it keeps its turn
-/// until it ends, and its result is there for the next request.
+/// The time allowed to wait for a permit, fetch the original and shrink it; after that the request gets 429. A decoder
+/// cannot be interrupted, so it holds its permit until it finishes, and its result is cached for the next request.
 const TIME_MAX: Duration = Duration::from_secs(20);
-/// The least used go.
+/// The size of the thumbnail cache. The least used entries are evicted.
 const KEPT_BYTES_MAX: u64 = 32 << 20;
 
-const TOO_LARGE: &str = "the picture is too large to be made smaller";
-const DAMAGED: &str = "the picture is damaged, or of a kind that cannot be made smaller";
+const TOO_LARGE: &str = "the picture is too large to be resized";
+const DAMAGED: &str = "the picture is damaged, or in a format that cannot be resized";
 
 /// Width and height.
 pub(crate) type Size = (u32, u32);
-/// Refusals are kept too: they may have cost as much.
+/// A thumbnail or the reason why none could be made. Failures are cached too, because they can be as expensive.
 type Made = Result<Smaller, &'static str>;
 
 #[derive(Clone)]
@@ -80,7 +81,7 @@ impl Pictures {
         }
     }
 
-    /// None: the original fits.
+    /// Returns a thumbnail that fits in `frame`, or `None` if the original already fits.
     pub(crate) async fn smaller(
         &self,
         store: &dyn FileStore,
@@ -90,7 +91,7 @@ impl Pictures {
     ) -> Result<Option<Smaller>, Problem> {
         let invalid = |why: &str| Problem::new(Kind::Refused(Code::Invalid), why);
         let format =
-            format_of(&file.media_type).ok_or_else(|| invalid("only JPEG, PNG, WebP and GIF are made smaller"))?;
+            format_of(&file.media_type).ok_or_else(|| invalid("only JPEG, PNG, WebP and GIF can be resized"))?;
         if file.pixels.is_some_and(|size| fits(size, frame)) {
             return Ok(None);
         }
@@ -101,7 +102,7 @@ impl Pictures {
             Some(made) => made,
             None => timeout(TIME_MAX, self.make(store, file, format, frame, share))
                 .await
-                .map_err(|_| Problem::new(Kind::Overloaded, "the smaller picture was not ready in time"))??,
+                .map_err(|_| Problem::new(Kind::Overloaded, "the resized picture was not ready in time"))??,
         };
         made.map(Some).map_err(invalid)
     }
@@ -118,9 +119,9 @@ impl Pictures {
         let turn = Arc::clone(&self.turns)
             .acquire_owned()
             .await
-            .expect("it is never closed");
+            .expect("the semaphore is never closed");
         let (kept, key) = (Arc::clone(&self.kept), (file.id, frame));
-        // A whole room asks for a new picture at once.
+        // Check the cache again, because all members of a room request a new picture at the same time.
         if let Some(made) = kept.get(&key) {
             return Ok(made);
         }
@@ -141,10 +142,10 @@ impl Pictures {
     }
 }
 
-/// As it is shown, if the beginning of the file tells.
+/// Returns the displayed size of a picture, if it can be read from the start of the file.
 pub(crate) fn size_of(head: &[u8], media_type: &str) -> Option<Size> {
     let format = format_of(media_type)?;
-    // The decoder of an extended WebP wants to see the end of the file.
+    // Parse an extended WebP header by hand, because its decoder needs the whole file.
     if format == ImageFormat::WebP && head.get(12..16)? == b"VP8X" {
         let side = |bytes: &[u8]| u32::from_le_bytes([bytes[0], bytes[1], bytes[2], 0]) + 1;
         return Some((side(head.get(24..27)?), side(head.get(27..30)?)));
@@ -153,13 +154,13 @@ pub(crate) fn size_of(head: &[u8], media_type: &str) -> Option<Size> {
     Some(turned(decoder.dimensions(), orientation))
 }
 
-/// Of an animation, the first frame. Nothing but the pixels is taken over.
+/// Creates a thumbnail, from the first frame if the picture is animated. Metadata is not copied.
 fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
     let opening_bytes_max = match format {
         ImageFormat::Png => PNG_EXTRA_BYTES_MAX,
         _ => DECODED_BYTES_MAX,
     };
-    // The decoder of JPEG makes a copy of the file, so no other one must stay.
+    // The JPEG decoder copies the file, so this buffer must be freed before decoding.
     let original = Bytes::from(original);
     let (mut decoder, orientation) = open(original.clone(), format, opening_bytes_max).map_err(why_not)?;
     let size = decoder.dimensions();
@@ -170,11 +171,11 @@ fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
     let left = DECODED_BYTES_MAX.checked_sub(needed).ok_or(TOO_LARGE)?;
     drop(original);
     if format == ImageFormat::Gif {
-        // A frame may have another size than the picture. It then takes a buffer of its own, and a quarter more for indexes.
+        // A frame may differ in size from the picture. It then needs its own buffer, plus a quarter for colour indexes.
         decoder.set_limits(limits(left / 5 * 4)).map_err(why_not)?;
     }
     let mut picture = DynamicImage::from_decoder(decoder).map_err(why_not)?;
-    // Turned afterwards, when it is small.
+    // Rotate after shrinking, when the picture is small.
     let frame = turned(frame, orientation);
     if !fits(size, frame) {
         picture = picture.thumbnail(frame.0, frame.1);
@@ -192,17 +193,17 @@ fn shrink(original: Vec<u8>, format: ImageFormat, frame: Size) -> Made {
     })
 }
 
-/// What the decoder needs beside the pixels. None if the file is damaged.
+/// Returns the memory that the decoder needs besides the pixels, or `None` if the file is damaged.
 fn extra_bytes(original: &[u8], format: ImageFormat, decoder: &impl ImageDecoder) -> Option<u64> {
     let size = decoder.dimensions();
-    // A JPEG without a height says it only behind its pixels.
+    // The height can be 0, because a JPEG may declare it only after its pixels.
     let row_bytes = decoder.total_bytes().checked_div(size.1.into())?;
     match format {
         ImageFormat::Jpeg => Some(cost::of_jpeg(original, size)),
         ImageFormat::WebP => cost::of_webp(original, size, decoder.color_type().has_alpha()),
-        // Rows as they are inflated, unfiltered and expanded.
+        // Buffers for inflating, unfiltering and expanding rows.
         ImageFormat::Png => Some(8 * row_bytes + PNG_EXTRA_BYTES_MAX),
-        // An index for each pixel.
+        // GIF needs a colour index for each pixel.
         _ => Some(cost::pixels(size)),
     }
 }
@@ -224,7 +225,7 @@ fn open(bytes: Bytes, format: ImageFormat, memory_bytes_max: u64) -> ImageResult
     let mut reader = ImageReader::with_format(Cursor::new(bytes), format);
     reader.limits(limits(memory_bytes_max));
     let mut decoder = reader.into_decoder()?;
-    // The decoder of WebP would allocate for EXIF whatever the file claims.
+    // Read the orientation only from JPEG: the WebP decoder would allocate whatever EXIF size the file claims.
     let orientation = (format == ImageFormat::Jpeg)
         .then(|| decoder.orientation().ok())
         .flatten();

@@ -1,4 +1,5 @@
-//! The headers of a file's answer, and which part of it is asked for (RFC 9110, sections 13 and 14).
+//! Builds the response headers for a download, and handles conditional and range requests (RFC 9110, sections 13 and
+//! 14).
 
 use std::ops::Range;
 
@@ -15,12 +16,12 @@ use crate::problem::{Kind, Problem};
 use crate::reply::{self, With};
 use crate::{percent, unseen};
 
-/// Should a browser take a file for a document after all, it has no origin and runs nothing.
+/// The content security policy. If a browser does treat a file as a document, it gets no origin and runs no scripts.
 const POLICY: &str = "sandbox; default-src 'none'; img-src 'self'; media-src 'self'";
 
-/// A file, or a smaller picture of it.
+/// A file or thumbnail to be served.
 pub(crate) struct Served<'a> {
-    /// Names exactly these bytes.
+    /// The entity tag, which identifies exactly these bytes.
     pub(crate) tag: String,
     pub(crate) bytes: u64,
     pub(crate) media_type: &'a str,
@@ -29,12 +30,12 @@ pub(crate) struct Served<'a> {
 }
 
 impl Served<'_> {
-    /// The answer without its body, and the bytes that belong there.
+    /// Returns the response without its body, and the byte range to send.
     pub(crate) fn answer(&self, request: &Parts) -> Result<(Response, Range<u64>), Problem> {
         let tag = format!("\"{}\"", self.tag);
         let caching = match self.link {
             Some(link) => format!("private, max-age={}", link.left_s()),
-            // The bytes never change, but who may read them does.
+            // The bytes never change, but access to them can be revoked.
             None => "private, no-cache".to_owned(),
         };
         let begun = |status| {
@@ -43,7 +44,7 @@ impl Served<'_> {
                 .with(header::CACHE_CONTROL, value(&caching))
         };
         if is_known(request, &tag) {
-            // Of no known length, so that no `Content-Length: 0` is added, which a cache might believe.
+            // Use a body of unknown length, so that no `Content-Length: 0` is added, which a cache might store.
             let nothing = Body::from_stream(futures::stream::empty::<std::io::Result<Vec<u8>>>());
             return Ok((begun(StatusCode::NOT_MODIFIED).map(|_| nothing), 0..0));
         }
@@ -72,7 +73,8 @@ impl Served<'_> {
         Ok((response, if request.method == Method::HEAD { 0..0 } else { range }))
     }
 
-    /// None: the whole. That is also the answer to several ranges, and to a header that does not parse.
+    /// Returns the requested range, or `None` for the whole file. Multiple ranges and a malformed header also give
+    /// `None`.
     fn part(&self, request: &Parts, tag: &str) -> Result<Option<Range<u64>>, Problem> {
         let is_same = request.headers.get(header::IF_RANGE).is_none_or(|known| known == tag);
         let asked = request
@@ -84,13 +86,14 @@ impl Served<'_> {
             return Ok(None);
         };
         let ranges = ranges.validate(self.bytes).map_err(|_| {
-            Problem::new(Kind::RangeNotSatisfiable, format!("the file has {} bytes", self.bytes))
+            Problem::new(Kind::RangeNotSatisfiable, format!("the file has only {} bytes", self.bytes))
                 .with_header(header::CONTENT_RANGE, value(&format!("bytes */{}", self.bytes)))
         })?;
         Ok(ranges.first().map(|range| *range.start()..*range.end() + 1))
     }
 
-    /// RFC 6266. Characters that cannot be seen could disguise how a name ends.
+    /// Returns the `Content-Disposition` (RFC 6266). Invisible characters are replaced, as they could disguise the
+    /// extension.
     fn disposition(&self) -> String {
         let how = if sniff::is_media(self.media_type) {
             "inline"
@@ -122,5 +125,5 @@ fn is_known(request: &Parts, tag: &str) -> bool {
 }
 
 fn value(text: &str) -> HeaderValue {
-    HeaderValue::from_str(text).expect("none of these has control characters")
+    HeaderValue::from_str(text).expect("the value has no control characters")
 }

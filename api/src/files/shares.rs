@@ -1,4 +1,4 @@
-//! Transfers may last for hours, so one user gets only a part of the places that a node has for them.
+//! Limits each user to a fraction of a node's transfer slots, because a transfer may last for hours.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -7,10 +7,10 @@ use quorate_state_machine::UserId;
 
 use crate::problem::{Kind, Problem};
 
-/// It takes so many users to fill all places.
+/// The minimum number of users needed to fill all slots.
 const USERS_MIN: usize = 4;
 
-/// No more entries than there are places. Held for one look-up, never across an await.
+/// The active transfers per user, with at most one entry per slot. Held for one look-up, never across an await.
 type Counts = Arc<Mutex<HashMap<UserId, (usize, Line)>>>;
 type Line = Arc<tokio::sync::Mutex<()>>;
 
@@ -20,11 +20,11 @@ pub(crate) struct Shares {
     what: &'static str,
 }
 
-/// Held until it is dropped.
+/// One transfer slot of a user, released on drop.
 pub(crate) struct Share {
     counts: Counts,
     user: UserId,
-    /// Taken before a turn that all users wait for, so that each has one request in that queue.
+    /// Locked before waiting for a permit that all users share, so that each user has only one request in that queue.
     pub(super) line: Line,
 }
 
@@ -41,7 +41,7 @@ impl Shares {
         let mut counts = self.counts.lock().expect("nothing panics while it holds the lock");
         let (count, line) = counts.entry(user).or_default();
         if *count >= self.each_max && user != UserId::ROOT {
-            let detail = format!("a user has at most {} {} at once on a node", self.each_max, self.what);
+            let detail = format!("a user may have at most {} {} at once on a node", self.each_max, self.what);
             return Err(Problem::new(Kind::Overloaded, detail));
         }
         *count += 1;

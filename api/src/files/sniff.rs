@@ -1,5 +1,5 @@
-//! A file's type, told from its first bytes. What the sender calls it counts for nothing, and no answer is a type that
-//! browsers run: HTML, SVG, XML and scripts are plain text.
+//! Detects a file's type from its first bytes, ignoring the type that the sender declares. It never reports a type that
+//! browsers execute: HTML, SVG, XML and scripts become plain text.
 
 pub(crate) const TEXT: &str = "text/plain";
 pub(crate) const UNKNOWN: &str = "application/octet-stream";
@@ -8,10 +8,10 @@ pub(crate) fn media_type(head: &[u8]) -> &'static str {
     let has = |part: &[u8], word: &[u8]| part.windows(word.len()).any(|window| window == word);
     match infer::get(head).map_or(UNKNOWN, |kind| kind.mime_type()) {
         "application/pdf" => "application/pdf",
-        // Some signatures are two letters, with which a sentence may begin.
+        // Check for text first, because some signatures are just two letters that could begin a sentence.
         _ if is_text(head) => TEXT,
         "video/webm" => {
-            // The tracks are listed first; later bytes may spell anything.
+            // Search only the start, where the tracks are listed. Later bytes could match by chance.
             let tracks = &head[..head.len().min(16 << 10)];
             let has_sound = has(tracks, b"A_OPUS") || has(tracks, b"A_VORBIS");
             let has_video = [b"V_VP8", b"V_VP9", b"V_AV1", b"V_MPE"]
@@ -24,7 +24,7 @@ pub(crate) fn media_type(head: &[u8]) -> &'static str {
             }
         }
         "video/mp4" if has(head, b"hdlr\0\0\0\0\0\0\0\0soun") && !has(head, b"hdlr\0\0\0\0\0\0\0\0vide") => "audio/mp4",
-        // As browsers call them.
+        // Use the names that browsers know.
         "video/x-m4v" => "video/mp4",
         "audio/m4a" => "audio/mp4",
         "audio/opus" => "audio/ogg",
@@ -35,7 +35,7 @@ pub(crate) fn media_type(head: &[u8]) -> &'static str {
     }
 }
 
-/// Whether a browser may show it in place. Everything else is saved.
+/// Returns whether a browser may display the type inline. All other types are served as attachments.
 pub(crate) fn is_media(media_type: &str) -> bool {
     matches!(
         media_type.split_once('/'),

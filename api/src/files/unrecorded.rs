@@ -1,5 +1,5 @@
-//! Uploads that arrived whole and became no file, for instance because the sender hung up. Their bytes stay on the disks
-//! for a while and count against no quota, so they have a bound of their own.
+//! Limits uploads that arrived completely but never became a file, for instance because the sender disconnected. Their
+//! bytes stay on disk for a while and count against no quota, so they need their own limit.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard};
@@ -10,14 +10,14 @@ use tokio::time::Instant;
 
 use crate::problem::{Kind, Problem};
 
-/// All counts begin again after this time, by which the store has removed the first of those bytes.
+/// The interval at which all counts are reset. By then the store has removed the oldest of the counted bytes.
 const PERIOD: Duration = Duration::from_mins(90);
-/// More users are not counted.
+/// The maximum number of users that are tracked. Further users are not counted.
 const USERS_MAX: usize = 50_000;
-/// As a multiple of the quota: an upload that fills it may fail twice, and be repeated.
+/// The limit as a multiple of the quota, so that an upload that fills the quota can fail twice and still be retried.
 const QUOTAS_MAX: u64 = 2;
 
-/// Held for one look-up, never across an await.
+/// The unrecorded bytes per user. Held for one look-up, never across an await.
 pub(crate) struct Unrecorded(Mutex<Period>);
 
 struct Period {
@@ -38,7 +38,7 @@ impl Unrecorded {
         if user != UserId::ROOT && bytes > quota_bytes.saturating_mul(QUOTAS_MAX) {
             return Err(Problem::new(
                 Kind::Overloaded,
-                "too many of your uploads have lately become no file",
+                "too many of your recent uploads were abandoned or failed: try again later",
             ));
         }
         Ok(())

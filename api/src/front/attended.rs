@@ -1,5 +1,5 @@
-//! What is known of a request beside its handler, which has the request itself: for the headers that every answer has,
-//! and for its line in the log.
+//! The request metadata that is kept after the handler has consumed the request. It supplies the common response
+//! headers and the access log.
 
 use std::time::Duration;
 
@@ -28,9 +28,9 @@ pub(super) struct Attended {
     level: Option<&'static str>,
     pub(super) declared_bytes: Option<u64>,
     pub(super) expects_continue: bool,
-    /// A 401 is about the token that came along.
+    /// Whether a 401 would be about a token that the request carries.
     pub(super) has_token: bool,
-    /// None where no limit applies.
+    /// `None` if no rate limit applies.
     pub(super) rate: Option<Verdict>,
 }
 
@@ -45,7 +45,7 @@ impl Attended {
             rule,
             method: parts.method.clone(),
             request_id: headers::request_id(&parts.headers),
-            // Never the token itself.
+            // Never log the token itself.
             caller: match parts.headers.contains_key(header::AUTHORIZATION) {
                 true => Some(HeaderValue::from_static("(token)")),
                 false => parts.headers.get(X_USER).cloned(),
@@ -54,7 +54,7 @@ impl Attended {
             level,
             declared_bytes: declared_bytes(&parts.headers),
             expects_continue: parts.headers.contains_key(header::EXPECT),
-            // Who signs in is mostly refused for his password.
+            // A sign-in is usually refused for its password, not for a token.
             has_token: !sign_in::is_one(route, rule) && headers::has_token(&parts.headers),
             rate,
         }
@@ -67,13 +67,13 @@ impl Attended {
             .to_owned()
     }
 
-    /// The headers that say who asks.
+    /// Returns the headers that identify the caller.
     pub(super) fn credentials(&self) -> HeaderMap {
         let both = CREDENTIALS.into_iter().zip(self.credentials.clone());
         both.filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
-    /// The headers that every answer has, errors included.
+    /// Adds the headers that every response has, including errors.
     pub(super) fn finish(&self, app: &App, headers: &mut HeaderMap) {
         let status = app.replica.status();
         headers.insert(X_REQUEST_ID, self.request_id.clone());
@@ -96,7 +96,8 @@ impl Attended {
         }
     }
 
-    /// Neither texts nor passwords nor error details, which may quote them.
+    /// Records the request in the log and metrics. Message texts, passwords and error details, which may quote them,
+    /// are never logged.
     pub(super) fn record(&self, app: &App, status: u16, took: Duration) {
         let noted = Noted {
             route: self.route,
@@ -113,7 +114,7 @@ impl Attended {
     }
 }
 
-/// The level that a read asks for, as its answer's header repeats it; none where it is unknown.
+/// Returns the requested read level for the response header, or `None` if it is not a valid level.
 fn level(query: Option<&str>) -> Option<&'static str> {
     let asked = query
         .unwrap_or_default()

@@ -1,4 +1,4 @@
-//! Whether a body is of the type that its operation takes.
+//! Checks that a request body has a media type that its operation accepts.
 
 use http::{HeaderMap, header};
 
@@ -26,7 +26,7 @@ pub(super) fn check(headers: &HeaderMap, rule: BodyRule, is_empty: bool) -> Resu
     }
 }
 
-/// One of the wanted types; a charset, if there is one, must be UTF-8.
+/// Returns whether `value` is one of the wanted types. If it names a charset, that must be UTF-8.
 fn is_media_type(value: &str, wanted: &[&str]) -> bool {
     let mut parts = value.split(';').map(str::trim);
     let essence = parts.next().unwrap_or_default();

@@ -1,4 +1,4 @@
-//! A request's line in the log, and its place in the metrics.
+//! Records requests in the access log and the metrics.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,10 +7,10 @@ use http::Method;
 
 use crate::app::App;
 
-/// A request and how it was answered, for the metrics and the log.
+/// A finished request, as the metrics and the log record it.
 pub(crate) struct Noted {
     pub(crate) route: &'static str,
-    /// One of few.
+    /// One of a small fixed set, because it is a metric label.
     pub(crate) method: &'static str,
     pub(crate) status: u16,
     pub(crate) took: Duration,
@@ -26,8 +26,8 @@ impl Noted {
         } = *self;
         app.metrics.answered(route, method, status, took);
         let ms = took.as_secs_f64() * 1000.0;
-        // 503 and 504 are what a node says while it has no leader, one line for each request:
-        // worth seeing, as are all 5xx. But probes ask again and again, and their 503 is an answer.
+        // Every 5xx is logged as a warning, including the 503 and 504 of a node without a leader. Health probes are
+        // exempt, because they repeat constantly and 503 is a normal result for them.
         let probe = matches!(route, "/livez" | "/readyz" | "/leader");
         if status >= 500 && !probe {
             tracing::warn!(request_id = %id, method, route, status, ms, caller, "request failed");
@@ -39,7 +39,7 @@ impl Noted {
     }
 }
 
-/// A label's values must be few, and a method may be any token.
+/// Maps a method to a metric label. A client can send any token as a method, but a label must have few values.
 pub(super) fn method_label(method: &Method) -> &'static str {
     match method.as_str() {
         "GET" => "GET",

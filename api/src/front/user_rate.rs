@@ -1,4 +1,4 @@
-//! How often a user may ask.
+//! The per-user rate limit.
 
 use http::header::{self, HeaderValue};
 use http::request::Parts;
@@ -12,35 +12,35 @@ use crate::rate_key::RateKey;
 use crate::rate_limit::Verdict;
 use crate::{bus, known, sign_in};
 
-/// What `RateLimit` calls the limit of a user's requests.
+/// The name of this limit in the `RateLimit` header.
 pub(super) const USER_POLICY: &str = "user";
 
-/// What the caller's bucket says of this request. Whoever watches the node is never counted; who signs in is
-/// nobody yet, and has limits of his own.
+/// Counts the request against its caller's token bucket and returns the verdict. Health probes are never counted.
+/// Sign-ins and sign-ups have no caller yet and have their own limits.
 pub(super) async fn of(app: &App, parts: &Parts, route: &str, rule: Rule) -> Option<Verdict> {
     let signs_up = || sign_in::ACCOUNT_ROUTES.contains(&route) && app.accounts.is_sign_up(&parts.headers);
     if rule == Rule::Probe || sign_in::is_one(route, rule) || (matches!(rule, Rule::Write(_)) && signs_up()) {
         return None;
     }
     let limiter = app.user_rate.as_ref()?;
-    // Its handler counts it, once it knows whose link it is.
+    // For signed links and incoming hooks, the handler counts the request once it knows the user.
     if link::is_in(route, parts.uri.query()) || route == bus::INCOMING_ROUTE {
         return None;
     }
     Some(limiter.check(&known::rate_key(app, &parts.headers).await?))
 }
 
-/// 429 for what is one request too many.
+/// Fails with 429 if the verdict is that the limit was exceeded.
 pub(super) fn keep_to(app: &App, verdict: Verdict) -> Result<(), Problem> {
     let Some(seconds) = verdict.retry_after_s() else {
         return Ok(());
     };
     app.metrics.refused.with_label_values(&["user_rate"]).inc();
-    let problem = Problem::new(Kind::Refused(Code::RateLimited), "this user asks too often");
+    let problem = Problem::new(Kind::Refused(Code::RateLimited), "this user has exceeded the request rate limit");
     Err(problem.with_header(header::RETRY_AFTER, HeaderValue::from(seconds)))
 }
 
-/// The same for a request that is a frame of a socket.
+/// Counts a request that arrived as a WebSocket frame, and fails with 429 beyond the limit.
 pub(crate) fn check(app: &App, key: Option<&RateKey>) -> Result<(), Problem> {
     match (&app.user_rate, key) {
         (Some(limiter), Some(key)) => keep_to(app, limiter.check(key)),
@@ -48,7 +48,8 @@ pub(crate) fn check(app: &App, key: Option<&RateKey>) -> Result<(), Problem> {
     }
 }
 
-/// The same for a request that carries so many `more`. The verdict belongs among the extensions of the answer.
+/// Counts `more` additional operations of one request, and fails with 429 beyond the limit. The handler must put the
+/// verdict into the response's extensions.
 pub(crate) async fn check_more(app: &App, parts: &Parts, more: u32) -> Result<Option<Verdict>, Problem> {
     let Some(limiter) = &app.user_rate else {
         return Ok(None);

@@ -1,4 +1,5 @@
-//! Who listens on this node, and in which rooms: decides only. [`super`] feeds it with what the store does.
+//! Tracks which users listen on this node and which rooms they are in. It does no IO; [`super`] passes it the store's
+//! changes.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,47 +16,50 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::written::{Written, written};
 
-/// Changes that wait for one listener: a batch is one. Whoever is further behind asks the state.
+/// The maximum number of changes queued for one listener; a batch counts as one. A listener that is further behind
+/// queries the state.
 const STEPS_MAX: usize = 256;
-/// What they take: with as many listeners as there may be, who all stand still at other places, some GiB. Mostly they share it.
+/// The maximum bytes queued for one listener. With the most listeners allowed, all stalled at different positions, the
+/// total is a few GiB. Usually listeners share these bytes.
 const EAR_BYTES_MAX: usize = 256 << 10;
-/// A change that takes more is not kept for anybody: the listeners read it in pages. The largest single event fits.
+/// A larger change is not queued; listeners read it from the state in pages. The largest single event fits.
 const STEP_BYTES_MAX: usize = 1 << 20;
-/// Users and memberships that are known at once, of 20 to 100 bytes each. Beyond it, those who do not listen are forgotten.
+/// The maximum number of users and memberships in the index, at 20 to 100 bytes each. Beyond it, users who are not
+/// listening are evicted.
 const KNOWN_MAX: usize = 1 << 20;
-/// What a user counts beside his memberships.
+/// The weight of a user towards `KNOWN_MAX`, in addition to the user's memberships.
 const USER_COUNTS: usize = 8;
 
-/// Held while the store is asked what it did since: so nobody begins to listen in the midst of that. None: nobody has
-/// asked yet, or for long.
+/// The node's index. The lock is held while the index reads new changes, so that no listener is added midway. `None` if
+/// no feed has been requested yet, or for a long time.
 pub(crate) type Inbox = Mutex<Option<Following>>;
 
 pub(crate) struct Following {
     pub(crate) index: Index,
     pub(super) used: Instant,
     pub(super) swept: Instant,
-    /// Keeps the index where the store is.
+    /// The task that keeps the index up to date with the store.
     pub(super) _task: AbortOnDropHandle<()>,
 }
 
-/// Of one change, all that is for somebody.
+/// The events of one change for one audience.
 #[derive(Clone)]
 pub(super) struct Told {
     pub(super) events: Arc<Vec<Written>>,
     bytes: usize,
-    /// It has no place among what happened, and is worth nothing later.
+    /// Whether the events are ephemeral, like typing: they have no position of their own and are not replayed.
     pub(super) in_passing: bool,
 }
 
-/// Where a listener hears of what happens.
+/// The receiving end of a listener's event queue.
 pub(super) struct Ear {
     told: mpsc::Receiver<Told>,
-    /// What waits in it.
+    /// The number of bytes in the queue.
     bytes: Arc<AtomicUsize>,
 }
 
 impl Ear {
-    /// None: nothing more comes.
+    /// Waits for the next batch. Returns `None` if the queue is closed.
     pub(super) async fn hear(&mut self) -> Option<Told> {
         let told = self.told.recv().await?;
         self.bytes.fetch_sub(told.bytes, Ordering::Relaxed);
@@ -69,14 +73,14 @@ impl Ear {
     }
 }
 
-/// The other end of an ear.
+/// The sending end of a listener's event queue.
 struct Mouth {
     told: mpsc::Sender<Told>,
     bytes: Arc<AtomicUsize>,
 }
 
 impl Mouth {
-    /// False: he has gone, or does not keep up.
+    /// Queues the batch. Returns `false` if the listener has disconnected or the batch does not fit.
     fn tell(&self, told: &Told) -> bool {
         let waits = self.bytes.load(Ordering::Relaxed);
         let fits = waits == 0 || waits + told.bytes <= EAR_BYTES_MAX;
@@ -89,16 +93,16 @@ impl Mouth {
 }
 
 pub(crate) struct Index {
-    /// Everything up to here is in.
+    /// The position up to which all changes are in the index.
     pub(super) position: Position,
     rooms: HashMap<RoomId, Active>,
     users: HashMap<UserId, Known>,
-    /// Those of them who listen.
+    /// The members of each room who are listening.
     listeners: HashMap<RoomId, BTreeSet<UserId>>,
     known: usize,
 }
 
-/// When something last happened in a room.
+/// The revisions of a room's latest message and latest change.
 #[derive(Debug, Clone, Copy)]
 struct Active {
     message: Revision,
@@ -106,9 +110,9 @@ struct Active {
 }
 
 struct Known {
-    /// By id.
+    /// The user's rooms, sorted by id.
     rooms: Arc<Vec<RoomId>>,
-    /// The state that they are of may be newer than the index was then.
+    /// The revision at which `rooms` was read. It may be ahead of the index's position at that time.
     seen: Revision,
     ears: Vec<Mouth>,
 }
@@ -146,20 +150,20 @@ impl Index {
         self.users.get(&user).map(|known| Arc::clone(&known.rooms))
     }
 
-    /// The user's rooms in which something has happened since, and those that are gone.
+    /// Returns the user's rooms that have changed after `since` or were deleted.
     pub(super) fn changed(&self, user: UserId, since: Revision) -> Vec<RoomId> {
         let rooms = self.rooms(user).unwrap_or_default();
         let has_changed = |room: &&RoomId| self.rooms.get(room).is_none_or(|active| active.change > since);
         rooms.iter().filter(has_changed).copied().collect()
     }
 
-    /// Of which state the user's rooms are, at least.
+    /// Returns the revision up to which the user's list of rooms is known to be current.
     pub(super) fn seen(&self, user: UserId) -> Revision {
         let seen = self.users.get(&user).map_or(Revision(0), |known| known.seen);
         seen.max(self.position.revision)
     }
 
-    /// False: there is no room for so many.
+    /// Adds a user and their rooms to the index. Returns `false` if there is no space for them.
     pub(super) fn learn(&mut self, user: UserId, seen: Revision, mut rooms: Vec<RoomId>) -> bool {
         rooms.sort_unstable();
         let counts = rooms.len() + USER_COUNTS;
@@ -179,7 +183,7 @@ impl Index {
         true
     }
 
-    /// Whoever listens hears that nothing more comes, and asks anew.
+    /// Removes the user and closes their queues, which makes their listeners catch up from the state.
     fn forget(&mut self, user: UserId) {
         self.unlisten(user);
         if let Some(known) = self.users.remove(&user) {
@@ -187,7 +191,7 @@ impl Index {
         }
     }
 
-    /// Forgets the ears of those who have gone. False: nobody listens.
+    /// Removes the queues of disconnected listeners. Returns whether any listener remains.
     pub(super) fn sweep(&mut self) -> bool {
         let mut deaf = Vec::new();
         let mut listens = false;
@@ -205,11 +209,11 @@ impl Index {
         listens
     }
 
-    /// The user must be known.
+    /// Adds a listener for a user, who must already be in the index.
     pub(super) fn listen(&mut self, user: UserId) -> Ear {
         let (sender, receiver) = mpsc::channel(STEPS_MAX);
         let bytes = Arc::new(AtomicUsize::new(0));
-        let known = self.users.get_mut(&user).expect("who listens is known");
+        let known = self.users.get_mut(&user).expect("a user is added before listening");
         known.ears.retain(|ear| !ear.told.is_closed());
         known.ears.push(Mouth {
             told: sender,
@@ -240,7 +244,7 @@ impl Index {
         }
     }
 
-    /// The user's rooms, those with the newest messages first, from behind one of them on.
+    /// Returns the user's rooms, newest message first, starting after `behind`.
     pub(super) fn recent(
         &self,
         user: UserId,
@@ -261,9 +265,10 @@ impl Index {
         rooms
     }
 
-    /// Takes in what the store did, and tells those who listen.
+    /// Applies the store's changes to the index and sends their events to the listeners.
     pub(super) fn take(&mut self, found: Steps) {
-        // The events show what is there now. Whoever has left by now must not see that: it may be newer than his leaving.
+        // Events carry current content, which may have been written after a user left. So users who leave later in the
+        // journal must not get that room's events.
         let Steps {
             steps,
             mut leaving,
@@ -277,14 +282,14 @@ impl Index {
             {
                 leaving.swap_remove(place);
             }
-            // Mostly it is one thing for one audience.
+            // A change usually has one event for one audience.
             let mut news = news.into_iter().peekable();
             let mut profile: Option<(Arc<User>, Written)> = None;
             while let Some(first) = news.next() {
                 let to = first.to;
                 let same = std::iter::from_fn(|| news.next_if(|next| next.to == to));
                 let write = |news: News| match (&news.body, &profile) {
-                    // One for many listeners.
+                    // Encode a profile only once for all its listeners.
                     (NewsBody::Profile(user), Some((same, written))) if Arc::ptr_eq(user, same) => {
                         Some(written.clone())
                     }
@@ -304,7 +309,8 @@ impl Index {
                 self.tell(to, &told, &leaving);
             }
             if let Touched::RoomDeleted { room } = touched {
-                // It stays among the rooms of those whom only this tells: who comes back has to hear of it too.
+                // Keep the room in its members' lists: a member who reconnects must also learn of the deletion, and
+                // only this change reports it.
                 self.listeners.remove(&room);
             }
         }
@@ -324,7 +330,7 @@ impl Index {
             | Touched::Receipt { room, .. }
             | Touched::Unread { room, .. } => {
                 let (message, change) = (rev, rev);
-                // A room that was not there before begins with this.
+                // The first change of a new room creates its entry.
                 self.rooms.entry(room).or_insert(Active { message, change }).change = rev;
             }
             Touched::RoomDeleted { room } => {
@@ -332,7 +338,7 @@ impl Index {
             }
             Touched::Joined { room, user } => self.join(room, user),
             Touched::Left { room, user } => self.leave(room, user),
-            // He may be gone: whoever listens has to prove that he is still somebody.
+            // The user may have been deleted, so their listeners must authenticate again.
             Touched::User { user } => self.forget(user),
             Touched::Session { .. }
             | Touched::Lock { .. }
@@ -370,14 +376,15 @@ impl Index {
         }
     }
 
-    /// All who listen.
+    /// Returns all users who are listening.
     pub(crate) fn present(&self) -> Vec<UserId> {
         let here = |known: &Known| known.ears.iter().any(|ear| !ear.told.is_closed());
         let users = self.users.iter().filter(|(_, known)| here(known));
         users.map(|(user, _)| *user).collect()
     }
 
-    /// Whoever does not keep up misses who is typing, and has to ask who is there.
+    /// Sends an ephemeral event. A listener that is falling behind skips typing events. For other events its queue is
+    /// closed, so that it reloads presence.
     pub(crate) fn tell_in_passing(&mut self, to: To, event: &'static str, data: Bytes) {
         let told = Told {
             bytes: data.len(),
@@ -406,7 +413,8 @@ impl Index {
         }
     }
 
-    /// Who has no ear left, because he is gone or too far behind, listens no more.
+    /// Sends the batch to its audience. Closes the queues that are disconnected or full; a user without queues stops
+    /// listening.
     fn tell(&mut self, to: To, told: &Told, leaving: &[(RoomId, UserId)]) {
         let mut listeners: Vec<UserId> = match to {
             To::User(user) => vec![user],
@@ -536,7 +544,7 @@ mod tests {
         assert!(!index.sweep() && !index.has_room(RoomId(1)));
     }
 
-    /// What a room shows may have been written after he left it.
+    /// A room's content may have been written after the user left it.
     #[test]
     fn whoever_has_left_by_now_is_told_only_that() {
         let mut index = index();
@@ -553,7 +561,7 @@ mod tests {
         take(&mut index, steps, at(46));
         let heard = std::iter::from_fn(|| ear.try_hear().ok()).map(|told| told.events[0].position);
         assert_eq!(heard.collect::<Vec<_>>(), [42, 43, 45, 46].map(at));
-        // Also if his leaving is told later.
+        // The same holds if the leave is in a later page of the journal.
         index.take(Steps {
             steps: vec![message(47, 1), message(48, 3)],
             leaving: vec![(room, user)],
@@ -589,7 +597,7 @@ mod tests {
             step.news[0].body = NewsBody::Own(Own::Data { key: "x".repeat(bytes) });
             step
         };
-        // One that is alone may be larger.
+        // A batch may exceed the limit if the queue is empty.
         let mut ear = index.listen(USER);
         take(&mut index, vec![large(41, EAR_BYTES_MAX), large(42, 1)], at(42));
         assert!(ear.try_hear().is_ok() && ear.try_hear().is_err() && !index.has_room(RoomId(1)));

@@ -1,11 +1,12 @@
-//! Everything that concerns a user, from all his rooms: overview and feed.
+//! The user feed and overview: everything that concerns one user, across all their rooms.
 //!
-//! A node that is asked for it follows the store's journal, once for all who listen, and knows who of them is in which
-//! room. So an event is read and written out once, and goes to those whom it concerns; quiet rooms cost nothing, nor do
-//! those of others. Whoever is behind, because he was away or is slow, asks the state for himself, and joins those who listen
-//! where he has caught up.
+//! On first use, a node starts to follow the store's journal, once for all listeners, and tracks which rooms they are
+//! in. So each event is read and encoded once and sent only to the users it concerns. Quiet rooms and rooms without
+//! listeners cost nothing. A reader that is behind, because it was offline or is slow, queries the state itself and
+//! becomes a listener when it has caught up.
 //!
-//! `index`: who listens where. `written`: the events as JSON. `subscription`: one who follows. `run`: his way to HTTP.
+//! `index` tracks the listeners, `written` encodes events as JSON, `subscription` is the state of one reader, and `run`
+//! delivers a subscription over HTTP.
 
 pub(crate) mod index;
 pub(crate) mod run;
@@ -31,38 +32,40 @@ use crate::long_work::aside_if;
 use crate::problem::{Kind, Problem};
 use crate::replica::{Level, ReadOptions, ReplicaError};
 
-/// Rooms of one question, when a node begins to follow the store.
+/// The number of rooms per query while the index is first built.
 const ROOMS_AT_ONCE: usize = 10_000;
-/// A node that nobody listens on, and nobody has asked for so long, no longer follows the store.
+/// The time without listeners or requests after which a node stops following the journal.
 const IDLE_AFTER: Duration = Duration::from_secs(600);
-/// How often those who have gone are forgotten.
+/// How often disconnected listeners are removed.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
-/// How long to wait after a question that found the node briefly unable to answer.
+/// The delay before retrying a query that the node was temporarily unable to answer.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// Where a reader is, he hears another time if the index is busy for longer.
+/// How long a bookmark waits for the index's lock. After that, the reader's position advances with a later bookmark.
 const TOLD_WITHIN: Duration = Duration::from_millis(100);
-/// Changes. Who is further behind reads alone first, so that what happens meanwhile is not kept for him.
+/// A reader that is this many revisions behind catches up before it listens, so that new events are not queued for it
+/// meanwhile.
 const NEAR: u64 = 1000;
-/// Who is further behind than this looks into his rooms, if that takes fewer steps than the journal.
+/// A reader that is more than this many revisions behind may scan its rooms instead of the journal, if that is cheaper.
 const FAR: u64 = 4096;
-/// Who finds fewer events than this in so many changes.
+/// A reader switches to scanning its rooms only if a page of the journal gave it fewer events than this.
 const SPARSE: usize = 32;
-/// A room costs as much as so many changes of the journal.
+/// The cost of scanning one room, measured in journal changes.
 const ROOM_COSTS: u64 = 64;
-/// Who is to be known to the index, which moves on all the time, is learnt while it stands still after so many tries.
+/// The number of attempts to read a user's memberships without locking the index, which may advance meanwhile. Later
+/// attempts hold the lock.
 const TRIES: usize = 3;
 
-/// Why there is no answer.
+/// An error from reading a user feed.
 #[derive(Debug)]
 pub(crate) enum Trouble {
     Replica(ReplicaError),
-    /// With the state that refuses it.
+    /// The query was refused by the state at this position.
     Refused(Rejection, Position),
-    /// Too many rooms are followed on this node.
+    /// The index has no space for the user's rooms.
     Full,
 }
 
-/// As it is told to whoever asked at this path.
+/// Converts the error to the response for a request to `path_and_query`.
 pub(crate) fn problem(trouble: Trouble, path_and_query: &str) -> Problem {
     match trouble {
         Trouble::Replica(error) => Problem::from_replica(error, true, path_and_query),
@@ -83,18 +86,18 @@ impl From<ReplicaError> for Trouble {
     }
 }
 
-/// A reader, and what he had missed.
+/// The result of one step of catching up.
 pub(crate) struct Caught {
     pub(crate) page: NewsPage,
-    /// What comes behind the page. None: he is too far behind to listen, or does not want to.
+    /// The queue of events after the page. `None` if the reader is too far behind to listen, or does not want to.
     ear: Option<Ear>,
 }
 
-/// Who asks.
+/// The user who reads the feed.
 pub(crate) struct Reader<'a> {
     pub(crate) caller: &'a Caller,
     pub(crate) user: UserId,
-    /// A change that he is to see.
+    /// A revision that the result must include.
     pub(crate) at_least: Revision,
 }
 
@@ -107,7 +110,7 @@ fn local(deadline: Instant) -> ReadOptions {
 }
 
 fn not_ready() -> Trouble {
-    let why = "it is still finding out who is in which room".to_owned();
+    let why = "it is still loading room memberships".to_owned();
     Trouble::Replica(ReplicaError::NotReady(why))
 }
 
@@ -116,7 +119,7 @@ async fn lock(app: &App, deadline: Instant) -> Result<MutexGuard<'_, Option<Foll
     lock.await.map_err(|_| not_ready())
 }
 
-/// The rooms that the reader is in, and of which state.
+/// Returns the reader's rooms and the revision at which they were read.
 async fn memberships(app: &App, reader: &Reader<'_>, deadline: Instant) -> Result<(Revision, Vec<RoomId>), Trouble> {
     let asked = app.replica.ask(reader.caller.clone(), ListMemberships, local(deadline));
     let answered = asked.await?;
@@ -124,13 +127,13 @@ async fn memberships(app: &App, reader: &Reader<'_>, deadline: Instant) -> Resul
     let refused = |rejection| Trouble::Refused(rejection, position);
     let Memberships { user, rooms } = answered.answer.map_err(refused)?;
     if user != reader.user {
-        let gone = Rejection::new(Code::Unauthenticated, "the user is gone");
+        let gone = Rejection::new(Code::Unauthenticated, "the user no longer exists");
         return Err(refused(gone));
     }
     Ok((answered.revision, rooms))
 }
 
-/// The index, with this user in it, at `at_least` or later.
+/// Locks the index, once it contains the reader's user and has reached `reader.at_least`.
 async fn knowing<'a>(
     app: &'a Arc<App>,
     reader: &Reader<'_>,
@@ -145,7 +148,7 @@ async fn knowing<'a>(
         let mut is_known = false;
         if let Some(following) = &mut *state {
             if following.index.position.revision < reader.at_least {
-                // This node has it: nobody has to wait for whoever else looks.
+                // This node has applied the revision, so advance the index here instead of waiting for its task.
                 if let Stands::Lost = following.step(app, deadline).await? {
                     *state = None;
                 }
@@ -166,34 +169,34 @@ async fn knowing<'a>(
             following.used = Instant::now();
         }
         if is_known {
-            let known = MutexGuard::map(state, |state| state.as_mut().expect("it has just been there"));
+            let known = MutexGuard::map(state, |state| state.as_mut().expect("the index was present above"));
             return Ok(known);
         }
         let is_begun = state.is_some();
         drop(state);
-        // Also refuses whoever has no feed, before anything is done for him.
+        // This also refuses callers that have no feed, before any work is done for them.
         learnt = Some(memberships(app, reader, deadline).await?);
         if !is_begun {
-            // It goes on for those who come later.
+            // After a time-out the index is still built, for later requests.
             let _ = tokio::time::timeout_at(deadline.into(), begin(app)).await;
         }
     }
     Err(not_ready())
 }
 
-/// How a reader wants to catch up.
+/// Whether a reader listens for new events after catching up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Stays {
-    /// He asks once.
+    /// The reader makes a single request.
     No,
-    /// He listens as soon as he is near.
+    /// The reader listens as soon as it has nearly caught up.
     Yes,
-    /// He had caught up before: he listens at once, however much happens.
+    /// The reader had caught up before, so it listens immediately, however far behind it is.
     Again,
 }
 
-/// What the reader has not seen yet, and the way to hear of all that comes behind it. None: a question for that reads more
-/// than `bytes_max` of rows.
+/// Returns the events that the reader has missed, and a queue for later events. Returns `None` if a query would read
+/// more than `bytes_max` bytes of rows.
 pub(crate) async fn catch_up(
     app: &Arc<App>,
     reader: &Reader<'_>,
@@ -206,12 +209,12 @@ pub(crate) async fn catch_up(
     let (rooms, changed, through, ear) = {
         let mut following = knowing(app, reader, deadline).await?;
         let index = &mut following.index;
-        // What this node has shown him may be ahead of the index.
+        // The reader's position may be ahead of the index.
         let through = index.seen(user).max(after.revision);
         let behind = through.0 - after.revision.0;
         let listens = stays == Stays::Again || (stays == Stays::Yes && behind < NEAR);
         let ear = listens.then(|| index.listen(user));
-        // Of a change that he has seen in part, the rest is still to come.
+        // If the reader has seen only part of a revision, that revision must be included.
         let since = match after.index {
             Position::WHOLE => after.revision,
             _ => Revision(after.revision.0.saturating_sub(1)),
@@ -220,7 +223,7 @@ pub(crate) async fn catch_up(
         let changed = changed.filter(|changed| changed.len() as u64 * ROOM_COSTS < behind);
         (index.rooms(user).unwrap_or_default(), changed, through, ear)
     };
-    // A large step has its turn already.
+    // Only small steps are paced; a large step already holds a permit.
     if bytes_max <= LARGE_BYTES && (through > after.revision || after.index != Position::WHOLE) {
         app.turns.pace().await;
     }
@@ -254,7 +257,7 @@ pub(crate) async fn catch_up(
     let Some(mut page) = ask(after, None).await? else {
         return Ok(None);
     };
-    // Of all that the journal names, little concerns him.
+    // Little in the journal concerns this reader, so scan its changed rooms instead.
     if let Some(changed) = changed
         && page.more
         && page.news.len() < SPARSE
@@ -269,7 +272,7 @@ pub(crate) async fn catch_up(
     Ok(Some(Caught { page, ear }))
 }
 
-/// The reader's rooms, those with the newest messages first, and where his feed goes on from them.
+/// Returns the position at which the feed continues, and the reader's rooms, newest message first.
 pub(crate) async fn recent(
     app: &Arc<App>,
     reader: &Reader<'_>,
@@ -282,22 +285,22 @@ pub(crate) async fn recent(
     Ok((index.position, index.recent(reader.user, behind, limit)))
 }
 
-/// Up to where all who listen have been told.
+/// Returns the position up to which events were queued for all listeners.
 pub(crate) async fn told(app: &App) -> Option<Position> {
     let state = tokio::time::timeout(TOLD_WITHIN, app.inbox.lock()).await.ok()?;
     Some(state.as_ref()?.index.position)
 }
 
-/// How the index stands after a step.
+/// The index's progress after a step.
 enum Stands {
     Behind,
     CaughtUp,
-    /// The journal does not say what happened since: the index must begin anew.
+    /// The journal does not cover the index's position, so the index must be rebuilt.
     Lost,
 }
 
 impl Following {
-    /// Takes in what the store did since.
+    /// Applies the next page of the journal to the index.
     async fn step(&mut self, app: &App, deadline: Instant) -> Result<Stands, ReplicaError> {
         let question = FollowJournal {
             after: self.index.position,
@@ -314,7 +317,7 @@ impl Following {
         Ok(if more { Stands::Behind } else { Stands::CaughtUp })
     }
 
-    /// Nobody listens, and nobody has asked for long.
+    /// Returns whether there are no listeners and no recent requests.
     fn is_idle(&mut self) -> bool {
         if self.swept.elapsed() < SWEEP_EVERY {
             return false;
@@ -324,7 +327,8 @@ impl Following {
     }
 }
 
-/// Begins to follow the store. In a task of its own, so that it is done whether or not whoever asked first has gone.
+/// Builds the index and starts following the journal. It runs in its own task, so that it completes even if the request
+/// is dropped.
 async fn begin(app: &Arc<App>) {
     let app = Arc::clone(app);
     let begun = tokio::spawn(async move {
@@ -339,17 +343,17 @@ async fn begin(app: &Arc<App>) {
                         _task: AbortOnDropHandle::new(tokio::spawn(follow(Arc::clone(&app)))),
                     });
                 }
-                Err(error) => tracing::debug!(%error, "failed to find out who is in which room"),
+                Err(error) => tracing::debug!(%error, "failed to load room memberships"),
             }
         }
     });
-    // A defect in it leaves nothing behind, and the next one begins anew.
+    // A panic in the task leaves no state behind, and the next request tries again.
     let _ = begun.await;
 }
 
 async fn read_all(app: &App) -> Result<Index, ReplicaError> {
     let deadline = || Instant::now() + app.limits.request_timeout;
-    // Rooms that have news while they are read are read again with the journal.
+    // Read the position first, so that the journal covers rooms that change while they are listed.
     let position = position_of(&app.replica.ask(Caller::Root, GetPosition, local(deadline())).await?);
     let mut rooms: Vec<Activity> = Vec::new();
     loop {
@@ -358,7 +362,7 @@ async fn read_all(app: &App) -> Result<Index, ReplicaError> {
             limit: ROOMS_AT_ONCE,
         };
         let answered = app.replica.ask(Caller::Root, question, local(deadline())).await?;
-        let part = answered.answer.expect("root may ask for it");
+        let part = answered.answer.expect("root may list all rooms");
         let is_last = part.len() < ROOMS_AT_ONCE;
         rooms.extend(part);
         if is_last {
@@ -367,12 +371,12 @@ async fn read_all(app: &App) -> Result<Index, ReplicaError> {
     }
 }
 
-/// Keeps the index where the store is, until nobody needs it.
+/// Keeps the index up to date with the store until it is idle.
 async fn follow(app: Arc<App>) {
     let mut hints = app.replica.watch(Topic::Journal);
     let mut shutdown = shutdown(&app);
     loop {
-        // Before the step: what happens after it wakes us, what happened before is found by it.
+        // Clear the hint before the step: the step finds earlier changes, and later ones wake this task.
         hints.mark_unchanged();
         let stands = {
             let mut state = app.inbox.lock().await;
@@ -385,7 +389,7 @@ async fn follow(app: Arc<App>) {
                 }
             };
             if let Ok(Stands::Lost) = stands {
-                // Those who listen hear that nothing more comes, and ask anew.
+                // Dropping the index closes all queues, which makes the listeners catch up from the state.
                 *state = None;
                 return;
             }

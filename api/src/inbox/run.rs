@@ -1,4 +1,4 @@
-//! A subscription on its way to a reader: as a stream of events, or as one answer.
+//! Delivers a subscription over HTTP, as an event stream or as a single response.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -18,8 +18,8 @@ use crate::feed::{End, end};
 use crate::places::Place;
 use crate::sse;
 
-/// Begins to deliver, if the reader may and his position is kept. The body ends with the feed. `place` counts against
-/// [`crate::Limits::streams_max`] for as long as it runs.
+/// Starts the stream and returns its body. Fails if the reader has no access or its position has expired. `place`
+/// counts against [`crate::Limits::streams_max`] while the stream runs.
 pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Place) -> Result<Body, Trouble> {
     let begun = start.position;
     let (subscription, missed) = Subscription::begin(Arc::clone(app), start).await?;
@@ -33,18 +33,19 @@ pub(crate) async fn stream(app: &Arc<App>, start: Start, place: Place) -> Result
             subscription,
             bookmarked: Instant::now(),
         };
-        // So that a reader who hears nothing for long knows where he is.
+        // Begin with a bookmark, so that the reader has a position even if no event follows.
         run.bookmark(begun);
         let Err(end) = run.follow(missed).await;
         if let Some(frame) = run.last_words(end) {
-            // The reader may be gone by now.
+            // The reader may have disconnected.
             let _ = last.send(frame);
         }
     });
     Ok(body)
 }
 
-/// What somebody has missed, or hears until then. If nothing was read yet, it may wait for that until `deadline`.
+/// Returns the missed events, or waits until `until` for new ones. If `missed` is `None`, the first read may take until
+/// `deadline`.
 pub(crate) async fn once(
     subscription: &mut Subscription,
     missed: Option<Batch>,
@@ -56,7 +57,7 @@ pub(crate) async fn once(
         Some(missed) => missed,
         None => tokio::select! {
             missed = subscription.large_step() => missed?,
-            // The answer says that there is more, so the client asks again.
+            // The response says that there is more, so the client asks again.
             () = tokio::time::sleep_until(until.max(deadline)) => return Ok(Batch::default()),
             () = &mut ended => return Ok(Batch::default()),
         },
@@ -66,7 +67,7 @@ pub(crate) async fn once(
             heard = subscription.next_by(until) => heard,
             () = &mut ended => break,
         };
-        // Why it is over, the next request is told.
+        // The client's next request will report the error.
         let Ok(Heard { batch: heard, .. }) = heard else { break };
         batch = heard;
     }
@@ -126,7 +127,7 @@ impl Run {
         self.bookmarked = Instant::now();
     }
 
-    /// The frame that says why the feed ends, where there is something to say.
+    /// Returns the final frame that explains why the stream ends, if that reason has one.
     fn last_words(&self, end: End) -> Option<Bytes> {
         let mut frame = BytesMut::new();
         match end {

@@ -1,7 +1,7 @@
-//! Somebody who follows all that concerns him: first what he has missed, then what he hears.
+//! One reader of a user feed. It first catches up on missed events and then receives live ones.
 //!
-//! A small step is made at once. A large one waits for its turn, is made off the worker threads, and comes with its share of
-//! the budget of answers.
+//! A small step runs immediately. A large step waits for a permit, runs off the worker threads, and holds a share of
+//! the response budget.
 
 use std::sync::Arc;
 
@@ -25,20 +25,20 @@ pub(crate) struct Subscription {
     pub(super) app: Arc<App>,
     pub(super) caller: Caller,
     user: UserId,
-    /// Everything up to here was given.
+    /// The position up to which all events were returned.
     position: Position,
-    /// More had happened when he was last told what he had missed.
+    /// Whether the last step of catching up left more events to read.
     is_behind: bool,
-    /// None: he has to catch up first.
+    /// The queue of live events. `None` if the reader must catch up first.
     ear: Option<Ear>,
-    /// The large step that is under way. It is a task, so that a reader that is busy elsewhere keeps no turn from others.
+    /// The running large step. It is a task, so that a reader that is busy elsewhere does not hold up a permit.
     large_step: Option<AbortOnDropHandle<Result<Missed, Trouble>>>,
-    /// He stays for what comes.
+    /// Whether the reader waits for live events after catching up.
     listens: bool,
-    /// When he last heard something, there was nothing more.
+    /// Whether the last drain emptied the queue.
     is_emptied: bool,
     watch: Option<Watch>,
-    /// It counts as an open feed, which keeps notifications away.
+    /// Whether it counts as an open feed, which suppresses push notifications.
     is_open: bool,
 }
 
@@ -50,19 +50,19 @@ impl Drop for Subscription {
     }
 }
 
-/// What is taken from the ear at once.
+/// The maximum bytes taken from the queue at once.
 const HEARD_BYTES_MAX: usize = 256 << 10;
 
-/// Where somebody begins.
+/// The parameters of a new subscription.
 pub(crate) struct Start {
     pub(crate) caller: Caller,
     pub(crate) user: UserId,
     pub(crate) position: Position,
-    /// A change that he is to see at once.
+    /// A revision that the first step must include.
     pub(crate) at_least: Revision,
-    /// He stays for what comes.
+    /// Whether the reader waits for live events after catching up.
     pub(crate) listens: bool,
-    /// Whose presence he wants to know, with their names.
+    /// The ids and names of the users whose presence the reader watches.
     pub(crate) watches: Vec<(UserId, String)>,
 }
 
@@ -70,7 +70,7 @@ pub(crate) struct Start {
 #[derive(Default)]
 pub(crate) struct Batch {
     pub(crate) events: Vec<Written>,
-    /// Of a large step. It has to be kept until the events are written to the connection.
+    /// The budget share of a large step. It must be held until the events are written to the connection.
     pub(crate) share: Option<Share>,
 }
 
@@ -94,15 +94,16 @@ impl Missed {
     }
 }
 
-/// What comes next.
+/// The result of `next_by`.
 pub(crate) struct Heard {
     pub(crate) batch: Batch,
-    /// He has not heard for long where he is.
+    /// Whether a bookmark is due.
     pub(crate) is_due: bool,
 }
 
 impl Subscription {
-    /// With what he has missed, or the first part of it. None: that part is large, and comes with the next step.
+    /// Starts a subscription and returns the first batch of missed events. The batch is `None` if it is large; the next
+    /// step then reads it.
     pub(crate) async fn begin(app: Arc<App>, start: Start) -> Result<(Self, Option<Batch>), Trouble> {
         let Start {
             caller,
@@ -135,7 +136,7 @@ impl Subscription {
         Ok((this, missed))
     }
 
-    /// How those are whose presence he wants to know.
+    /// Returns the current presence of the watched users as events.
     pub(crate) fn present(&self) -> Vec<Written> {
         let present = self.watch.as_ref().map(Watch::now).unwrap_or_default();
         present
@@ -152,12 +153,12 @@ impl Subscription {
         self.is_behind
     }
 
-    /// What comes next, perhaps nothing that concerns him. Dropped before it is ready, it loses nothing.
+    /// Waits for the next batch, which may be empty. Cancel safe.
     pub(crate) async fn next(&mut self) -> Result<Batch, End> {
         let Some(ear) = &mut self.ear else {
             return match self.catch_up().await {
                 Ok(mut missed) => {
-                    // Meanwhile nobody told him.
+                    // The reader got no presence events while it was catching up.
                     if self.ear.is_some() {
                         missed.events.extend(self.present());
                     }
@@ -173,13 +174,13 @@ impl Subscription {
                 Err(Trouble::Refused(rejection, state)) if rejection.code == Code::PositionExpired => {
                     Err(End::Expired(state))
                 }
-                // No longer a user, or the node goes.
+                // The user was deleted, or the node is shutting down.
                 Err(_) => Err(End::Silent),
             };
         };
         match ear.hear().await {
             Some(first) => Ok(self.hear(Some(first))),
-            // He has fallen behind, or the node has lost the thread.
+            // The reader has fallen behind, or the index was dropped.
             None => {
                 self.ear = None;
                 Ok(Batch::default())
@@ -187,13 +188,13 @@ impl Subscription {
         }
     }
 
-    /// The same; at the latest when he is to hear where he is.
+    /// Like `next`, but returns at `due` at the latest, so that a bookmark can be sent.
     pub(crate) async fn next_by(&mut self, due: Instant) -> Result<Heard, End> {
         tokio::select! {
             batch = self.next() => return Ok(Heard { batch: batch?, is_due: false }),
             () = tokio::time::sleep_until(due) => {}
         }
-        // Asked before the ear is emptied: all up to there is in it.
+        // Read the position first, so that draining the queue covers it.
         let told = super::told(&self.app).await;
         let batch = self.hear(None);
         if let Some(told) = told
@@ -214,7 +215,7 @@ impl Subscription {
         self.large_step().await
     }
 
-    /// None: it is not small, or finds no room.
+    /// Catches up by a small step. Returns `None` if the step is large or the budget has no space for it.
     async fn small_step(&mut self, at_least: Revision) -> Result<Option<Batch>, Trouble> {
         let reader = Reader {
             caller: &self.caller,
@@ -227,7 +228,8 @@ impl Subscription {
         Ok(missed.map(|missed| self.take(missed)))
     }
 
-    /// Waits for a turn and for room. Dropped before it is ready, it keeps its place in the queue.
+    /// Catches up by a large step, after waiting for a permit and for budget. If cancelled, the step keeps its place in
+    /// the queue.
     pub(crate) async fn large_step(&mut self) -> Result<Batch, Trouble> {
         let (app, caller) = (Arc::clone(&self.app), self.caller.clone());
         let (user, position, stays) = (self.user, self.position, self.stays());
@@ -238,14 +240,14 @@ impl Subscription {
                 user,
                 at_least,
             };
-            // It must not hold a turn while the index is rebuilt.
+            // Wait for the index first, so that no permit is held while it is rebuilt.
             let deadline = std::time::Instant::now() + app.limits.request_timeout;
             drop(super::knowing(&app, &reader, deadline).await?);
             let _turn = app.turns.of_backlog(&rate_key, &app.answers).await;
-            // The rules end a page of news at 256 KiB.
+            // No limit is needed here, because the state machine ends a page at 256 KiB.
             let read = async {
                 let caught = super::catch_up(&app, &reader, position, stays, usize::MAX).await;
-                caught.map(|caught| Missed::of(caught.expect("it has no limit")))
+                caught.map(|caught| Missed::of(caught.expect("the query has no byte limit")))
             };
             let mut missed = aside(read).await?;
             missed.batch.share = Some(app.answers.hold(&rate_key, bytes_of(&missed.batch.events)));
@@ -273,7 +275,7 @@ impl Subscription {
         missed.batch
     }
 
-    /// Gives a large batch its share. False: there is no room for it.
+    /// Reserves a budget share if the batch is large. Returns `false` if there is no space.
     fn count(&self, batch: &mut Batch) -> bool {
         let bytes = bytes_of(&batch.events);
         if bytes <= LARGE_BYTES {
@@ -284,7 +286,7 @@ impl Subscription {
         batch.share.is_some()
     }
 
-    /// What is in the ear, or the first part of it. What he heard while he caught up, he has already.
+    /// Takes the next batch from the queue, skipping events that the reader already got while catching up.
     fn hear(&mut self, first: Option<Told>) -> Batch {
         let before = self.position;
         let events = self.drain(first);
@@ -292,7 +294,7 @@ impl Subscription {
         if self.count(&mut batch) {
             return batch;
         }
-        // They are read from the state when there is room.
+        // Drop the events. They are read from the state again when the budget has space.
         (self.position, self.ear, self.is_emptied) = (before, None, false);
         Batch::default()
     }
@@ -328,7 +330,7 @@ impl Subscription {
                     self.is_emptied = true;
                     break;
                 }
-                // What comes behind it he has to ask for.
+                // The queue is closed, so later events must be read from the state.
                 Some(Err(TryRecvError::Disconnected)) | None => {
                     self.ear = None;
                     break;

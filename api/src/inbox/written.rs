@@ -1,4 +1,4 @@
-//! How the events of a user's feed are written: once for all who hear of them.
+//! Encodes the events of a user feed, once for all their recipients.
 
 use std::sync::Arc;
 
@@ -9,25 +9,26 @@ use quorate_state_machine::{Message, News, NewsBody, Own, Position, RoomChangeBo
 use crate::json::{self, Object};
 use crate::{shown, sse};
 
-/// What an event takes beside its data, about: its name, its position and what a frame puts around them.
+/// The approximate size of an event without its data: its name, position and framing.
 pub(crate) const FRAME_BYTES: usize = 96;
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Written {
     pub(crate) event: &'static str,
-    /// Who has seen it goes on here.
+    /// The position at which a reader resumes after this event.
     pub(crate) position: Position,
-    /// JSON.
+    /// The event's data as JSON.
     pub(crate) data: Bytes,
 }
 
 impl Written {
-    /// Everything that concerns the user was delivered up to here.
+    /// Returns a bookmark, which says that all of the user's events up to `position` were delivered.
     pub(crate) fn bookmark(position: Position) -> Self {
         Self::of("bookmark", position, &serde_json::json!({ "rev": position.revision.0 }))
     }
 
-    /// What happened after the reader's position is no longer kept; he begins again with the overview.
+    /// Returns the event that says that the reader's position has expired. The reader must start again from the
+    /// overview.
     pub(crate) fn expired(state: Position) -> Self {
         let data = serde_json::json!({ "rev": state.revision.0, "oldest": state.to_string() });
         Self::of("expired", state, &data)
@@ -42,12 +43,12 @@ impl Written {
     }
 }
 
-/// What the events take on their way to a reader.
+/// Returns the approximate size of the events as sent to a reader.
 pub(crate) fn bytes_of(events: &[Written]) -> usize {
     events.iter().map(|event| FRAME_BYTES + event.data.len()).sum()
 }
 
-/// About how many bytes [`written`] has to look at.
+/// Estimates the number of bytes that [`written`] has to process.
 pub(super) fn work_bytes(news: &News) -> usize {
     let len = |text: &Option<String>| text.as_ref().map_or(0, String::len);
     let of_message = |message: &Message| len(&message.text) + len(&message.attributes);
@@ -66,7 +67,7 @@ pub(super) fn work_bytes(news: &News) -> usize {
     FRAME_BYTES + contents
 }
 
-/// The event as a frame of a socket.
+/// Formats the event as a WebSocket frame.
 pub(crate) fn event_frame(written: &Written) -> String {
     let Written { event, position, data } = written;
     let data = std::str::from_utf8(data).expect("JSON is UTF-8");

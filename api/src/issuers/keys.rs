@@ -1,5 +1,5 @@
-//! The keys with which issuers sign their tokens. A set that lies elsewhere is kept, and asked for again now and then, since
-//! issuers change their keys.
+//! The keys that verify issuers' tokens. A key set from a URL or file is cached and refreshed periodically, because
+//! issuers rotate their keys.
 
 use std::net::IpAddr;
 use std::path::Path;
@@ -15,39 +15,40 @@ use tokio::time::Instant;
 
 use super::KeySource;
 
-/// Issuers have a handful of keys.
+/// The maximum size of a key set. Issuers have only a few keys.
 const SET_BYTES_MAX: usize = 256 << 10;
-/// A token that names no key is tried with so many.
+/// The maximum number of keys to try for a token that does not name its key.
 const TRIED_MAX: usize = 8;
-/// How old a set gets before it is asked for again.
+/// The age at which a cached set is fetched again.
 const FRESH_FOR: Duration = Duration::from_secs(600);
-/// How long it is good while the issuer does not answer: it may have withdrawn a key.
+/// How long a cached set is used while the issuer is unreachable. It is limited because a key may have been withdrawn.
 const KEPT_FOR: Duration = Duration::from_secs(24 * 60 * 60);
-/// A token may name a key that is newer than the set. Whoever invents keys must not have the node ask all the time.
+/// The minimum time between two fetches. An unknown key id causes a fetch, and made-up ids must not cause constant
+/// fetching.
 const ASKED_EVERY: Duration = Duration::from_secs(10);
 const ASKED_WITHIN: Duration = Duration::from_secs(4);
-/// RFC 7518, section 3.2.
+/// The minimum length of a secret (RFC 7518, section 3.2).
 const SECRET_BYTES_MIN: usize = 32;
 
 pub(super) enum Keys {
-    /// As it was saved, and without what an editor may have added: the issuer may sign with either.
+    /// A shared secret, both as saved and without what an editor may have added. The issuer may sign with either form.
     Secret(Result<Vec<DecodingKey>, Error>),
     Set(Arc<Kept>),
 }
 
-/// A set that lies elsewhere.
+/// A cached key set from a URL or file.
 pub(super) struct Kept {
     source: KeySource,
-    /// And since when. Held for a moment only.
+    /// The set and the time when it was fetched. Held only briefly.
     set: std::sync::Mutex<Option<(Arc<JwkSet>, Instant)>>,
-    /// Held while the set is asked for: whoever needs it waits for the same answer.
+    /// Held during a fetch, so that concurrent requests wait for the same result.
     asked: Mutex<Asked>,
 }
 
 #[derive(Default)]
 struct Asked {
     at: Option<Instant>,
-    /// Why there was no answer.
+    /// The error of the last failed fetch.
     error: String,
 }
 
@@ -67,7 +68,8 @@ impl Keys {
         }
     }
 
-    /// With which the token may be signed; none if no key fits. The error is in words: the keys are not known now.
+    /// Returns the keys that may have signed the token, which is none if no key matches. Fails with a message if the
+    /// keys are currently unavailable.
     pub(super) async fn fitting(
         &self,
         header: &Header,
@@ -77,14 +79,14 @@ impl Keys {
             Keys::Secret(keys) => keys.clone().map_err(|error| error.to_string()),
             Keys::Set(kept) => {
                 let set = tokio::time::timeout_at(deadline.into(), kept.set_with(header.kid.as_deref()));
-                let set = set.await.map_err(|_| "they did not come in time".to_owned())??;
+                let set = set.await.map_err(|_| "fetching the keys timed out".to_owned())??;
                 Ok(fitting(&set, header))
             }
         }
     }
 }
 
-/// Only public keys for signatures: a secret in a set that everybody can read would let everybody sign.
+/// Returns the matching public signature keys. Symmetric keys are ignored: in a public set they would let anyone sign.
 fn fitting(set: &JwkSet, header: &Header) -> Vec<DecodingKey> {
     let fits = |key: &&Jwk| {
         let is_public = !matches!(key.algorithm, AlgorithmParameters::OctetKey(_));
@@ -103,7 +105,7 @@ fn fitting(set: &JwkSet, header: &Header) -> Vec<DecodingKey> {
 }
 
 impl Kept {
-    /// The set; a new one if the old one is old, or does not have this key.
+    /// Returns the set, after refreshing it if it is stale or lacks the key `kid`.
     async fn set_with(self: &Arc<Self>, kid: Option<&str>) -> Result<Arc<JwkSet>, String> {
         let has_key = |set: &JwkSet| kid.is_none_or(|kid| set.find(kid).is_some());
         if let Some((set, since)) = self.known()
@@ -112,7 +114,7 @@ impl Kept {
         {
             return Ok(set);
         }
-        // In a task of its own: whoever goes away does not end it.
+        // Refresh in a separate task, so that a dropped request does not cancel it.
         let kept = Arc::clone(self);
         let refreshed = tokio::spawn(async move { kept.refresh().await });
         refreshed.await.map_err(|error| error.to_string())?
@@ -122,7 +124,7 @@ impl Kept {
         self.set.lock().expect("no holder of this lock panics").clone()
     }
 
-    /// Asks for the set, unless somebody has just done so. For a while an old set is better than none.
+    /// Fetches the set unless it was just fetched. If the fetch fails, returns the cached set unless that is too old.
     async fn refresh(&self) -> Result<Arc<JwkSet>, String> {
         let mut asked = self.asked.lock().await;
         if asked.at.is_none_or(|at| at.elapsed() >= ASKED_EVERY) {
@@ -133,7 +135,7 @@ impl Kept {
                     *self.set.lock().expect("no holder of this lock panics") = new;
                 }
                 Err(error) => {
-                    // Whoever tries to sign in is told this, and the URL may hold a password.
+                    // Users who try to sign in see this error, and the URL may contain a password.
                     let error = secret::redact(&error).into_owned();
                     tracing::warn!(source = ?self.source, error, "failed to get the keys of an issuer");
                     asked.error = error;
@@ -151,11 +153,11 @@ impl Kept {
                 .map_err(|_| format!("{url} did not answer within {ASKED_WITHIN:?}"))?
                 .map_err(|error| format!("{url}: {error}"))?,
             KeySource::File(path) => read(path).await?,
-            KeySource::Secret(_) => return Err("a secret is no set of keys".to_owned()),
+            KeySource::Secret(_) => return Err("a secret is not a key set".to_owned()),
         };
-        // The parser's own error would quote the file, which may be a secret that was named by mistake.
+        // Omit the parser's message: it would quote the file, which may be a secret that was configured by mistake.
         serde_json::from_slice(&secret::decoded(&bytes))
-            .map_err(|error| format!("this is no JSON Web Key Set (line {})", error.line()))
+            .map_err(|error| format!("this is not a JSON Web Key Set (line {})", error.line()))
     }
 }
 
@@ -168,10 +170,10 @@ async fn read(path: &Path) -> Result<Vec<u8>, String> {
     tokio::fs::read(path).await.map_err(|error| failed(&error))
 }
 
-/// Where keys may come from: nobody on the way can put in his own.
+/// Checks that keys from this URL cannot be replaced in transit: it must use HTTPS or a loopback address.
 ///
 /// # Errors
-/// Says what is wrong with the address.
+/// Returns a message that says what is wrong with the URL.
 pub fn check_url(address: &str) -> Result<(), String> {
     let url = reqwest::Url::parse(address).map_err(|error| format!("jwks_url: {error}"))?;
     let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
@@ -179,11 +181,11 @@ pub fn check_url(address: &str) -> Result<(), String> {
     match url.scheme() {
         "https" => Ok(()),
         "http" if is_here => Ok(()),
-        _ => Err("jwks_url: keys come over https://, or from this machine".to_owned()),
+        _ => Err("jwks_url: the URL must use https://, or http:// on this machine".to_owned()),
     }
 }
 
-/// The operator's word is where the keys are: the address leads nowhere else.
+/// Downloads a key set. Redirects are not followed, so that keys come only from the configured URL.
 async fn download(url: &str) -> Result<Vec<u8>, String> {
     let words = |error: reqwest::Error| {
         let source = std::error::Error::source(&error).map_or(String::new(), |source| format!(": {source}"));
@@ -192,7 +194,7 @@ async fn download(url: &str) -> Result<Vec<u8>, String> {
     let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
     let mut answer = client.build().map_err(words)?.get(url).send().await.map_err(words)?;
     if answer.status() != reqwest::StatusCode::OK {
-        return Err(format!("it answered {}", answer.status()));
+        return Err(format!("the server answered {}", answer.status()));
     }
     let mut bytes = Vec::new();
     while let Some(chunk) = answer.chunk().await.map_err(words)? {
@@ -205,7 +207,7 @@ async fn download(url: &str) -> Result<Vec<u8>, String> {
 }
 
 fn too_large() -> String {
-    format!("a set of keys has at most {SET_BYTES_MAX} bytes")
+    format!("a key set may have at most {SET_BYTES_MAX} bytes")
 }
 
 #[cfg(test)]
@@ -223,7 +225,7 @@ mod tests {
     use super::*;
 
     fn public(seed: u8) -> Jwk {
-        // An Ed25519 key in PKCS #8 is this, and 32 bytes.
+        // An Ed25519 key in PKCS #8 is this prefix followed by 32 bytes.
         let mut der = b"\x30\x2e\x02\x01\x00\x30\x05\x06\x03\x2b\x65\x70\x04\x22\x04\x20".to_vec();
         der.extend([seed; 32]);
         let mut key = Jwk::from_encoding_key(&EncodingKey::from_ed_der(&der), Algorithm::EdDSA).unwrap();
@@ -243,9 +245,9 @@ mod tests {
         }
     }
 
-    /// How many keys fit; or that they are not known.
+    /// Returns the number of matching keys, or an error if the keys are unavailable.
     async fn count(keys: &Keys, kid: Option<u8>) -> Result<usize, String> {
-        // Beyond what the tests move the clock by.
+        // A deadline later than any time that the tests advance the clock to.
         let soon = std::time::Instant::now() + 2 * KEPT_FOR;
         Ok(keys.fitting(&named(kid), soon).await?.len())
     }
@@ -263,12 +265,12 @@ mod tests {
         std::fs::write(&path, set(&[1])).unwrap();
         assert_eq!(count(&keys, Some(1)).await, Ok(1));
         std::fs::write(&path, set(&[2])).unwrap();
-        // Just asked.
+        // The set was just fetched, so it is not fetched again yet.
         assert_eq!(count(&keys, Some(2)).await, Ok(0));
         tokio::time::advance(ASKED_EVERY).await;
         assert_eq!(count(&keys, Some(2)).await, Ok(1));
         assert_eq!(count(&keys, Some(1)).await, Ok(0));
-        // While the source is away, what it said last holds for a day.
+        // While the source is unavailable, the cached set stays valid for a day.
         std::fs::remove_file(&path).unwrap();
         tokio::time::advance(FRESH_FOR).await;
         assert_eq!(count(&keys, Some(2)).await, Ok(1));
@@ -349,13 +351,13 @@ mod tests {
         let keys = at("good");
         let all = futures::future::join_all((0..50).map(|_| count(&keys, Some(1)))).await;
         assert!(all.iter().all(|count| *count == Ok(1)));
-        assert_eq!(count(&keys, Some(9)).await, Ok(0), "whoever invents a key");
+        assert_eq!(count(&keys, Some(9)).await, Ok(0), "a made-up key id");
         assert_eq!(asked.load(Ordering::Relaxed), 1);
         for (path, why) in [
             ("large", "at most"),
             ("elsewhere", "307"),
             ("broken", "502"),
-            ("page", "no JSON Web Key Set"),
+            ("page", "not a JSON Web Key Set"),
         ] {
             let error = count(&at(path), Some(1)).await.unwrap_err();
             assert!(error.contains(why), "{path}: {error}");

@@ -14,11 +14,11 @@ fn text_of(changes: &[RoomChange]) -> String {
     text(&chunks.into_iter().map(Chunk::whole).collect::<Vec<_>>())
 }
 
-/// Whatever was asked when, and wherever a reader stands, he gets what is behind him, once and in order.
+/// For any sequence of queries and any reader position, the reader gets each later change once and in order.
 #[test]
 fn every_reader_gets_what_is_behind_him() {
     let inside = |revision, index| Position { index, ..at(revision) };
-    // A batch of three at 20; nothing of the room happens in between.
+    // Revision 20 is a batch of three. The room has no changes at the revisions in between.
     let ends = [at(5), at(6), inside(20, 1), inside(20, 2), at(20), at(30)];
     let all: Vec<RoomChange> = ends.into_iter().map(change).collect();
     let changes = |after: Position, next: Position| -> Vec<RoomChange> {
@@ -35,7 +35,7 @@ fn every_reader_gets_what_is_behind_him() {
                 let mut ring = Ring::default();
                 for (after, next) in [(*from, *middle), (*middle, *to)] {
                     let given = ring.extend(after, write("hall", changes(after, next)), next, false, after);
-                    let (pieces, end) = given.expect("he was at its end");
+                    let (pieces, end) = given.expect("the reader was at the ring's end");
                     assert_eq!((text(&pieces), end), (text_of(&changes(after, next)), next));
                 }
                 for reader in &places {
@@ -65,8 +65,8 @@ fn nothing_is_handed_out_while_something_newer_is_known() {
     assert!(matches!(ring.look(at(1), Revision(3)), Look::Pieces { .. }));
     assert_eq!(ring.look(at(1), Revision(4)), Look::Ask);
     assert_eq!(ring.look(at(3), Revision(3)), Look::Nothing);
-    assert_eq!(ring.look(at(9), Revision(8)), Look::Nothing, "he asked by himself");
-    // In the middle of a batch not all of its revision is there.
+    assert_eq!(ring.look(at(9), Revision(8)), Look::Nothing, "it queried the state itself");
+    // In the middle of a batch, its revision is incomplete.
     let (half, whole) = (Position { index: 2, ..at(4) }, at(4));
     ring.extend(at(3), write("hall", vec![change(half)]), half, true, at(3))
         .unwrap();
@@ -74,7 +74,7 @@ fn nothing_is_handed_out_while_something_newer_is_known() {
     ring.extend(half, write("hall", vec![change(whole)]), whole, false, at(3))
         .unwrap();
     assert!(matches!(ring.look(at(3), Revision(4)), Look::Pieces { .. }));
-    // Nor is all there when an answer was cut, whatever this node was told of.
+    // The ring is also incomplete after a truncated query, regardless of the latest known revision.
     let more = write("hall", room_changes(5..=6));
     ring.extend(whole, more, at(6), true, whole).unwrap();
     assert_eq!(
@@ -84,7 +84,7 @@ fn nothing_is_handed_out_while_something_newer_is_known() {
     ring.extend(at(6), write("hall", Vec::new()), at(7), false, at(6))
         .unwrap();
     assert_eq!(ring.look(at(7), Revision(0)), Look::Nothing);
-    // An answer that does not reach the reader who asked.
+    // A result that ends before the position of the reader that made the query.
     assert_eq!(
         ring.extend(at(7), write("hall", room_changes(8..=9)), at(9), true, at(12)),
         None
@@ -125,7 +125,7 @@ fn a_text_that_has_changed_takes_what_was_written_with_it() {
         assert_eq!(
             ring.extend(at(3), written, at(4), false, at(1)),
             None,
-            "he asks the state again"
+            "the reader must query the state again"
         );
         assert_eq!(ring.look(at(1), Revision(4)), Look::Elsewhere);
         assert!(matches!(ring.look(at(3), Revision(4)), Look::Pieces { .. }));
@@ -148,7 +148,7 @@ fn what_is_kept_and_what_a_reader_can_hold_of_it_is_bounded() {
     assert!(most > ROOM_BYTES_MAX / 2, "{most}");
     assert_eq!(ring.look(at(0), Revision(0)), Look::Elsewhere);
     let Look::Pieces { pieces, next } = ring.look(at(19_990), Revision(20_000)) else {
-        unreachable!("the newest are there");
+        unreachable!("the newest changes are cached");
     };
     assert_eq!(
         (pieces.iter().map(|piece| piece.events).sum::<usize>(), next),

@@ -1,21 +1,22 @@
-//! What a decoder allocates beside the pixels, estimated from the file before it is decoded. The decoders of JPEG and WebP
-//! ignore the limit that they are given. Each estimate errs on the high side, also for a file that is made to mislead it.
+//! Estimates, before decoding, the memory that a decoder allocates besides the pixels. This is needed because the JPEG
+//! and WebP decoders ignore their memory limit. Each estimate errs on the high side, even for a crafted file.
 
 use super::{Size, lossless};
 
-/// Rows of coefficients and of upsampled colour, for each column of a JPEG.
+/// The bytes per pixel column of a JPEG, for rows of coefficients and upsampled colour.
 const JPEG_COLUMN_BYTES: u64 = 512;
-/// The decoder copies the segments that begin like this, and keeps a small record of each.
+/// The prefixes of segments that the decoder copies. It also keeps a small record for each.
 const JPEG_COPIED: [&[u8]; 2] = [b"ICC_PROFILE\0", b"http://ns.adobe.com/xmp/extension/"];
 const JPEG_RECORD_BYTES: u64 = 128;
-/// The five tables of a group of prefix codes in lossless WebP.
+/// The size of the five tables of one prefix code group in lossless WebP.
 const WEBP_GROUP_BYTES: u64 = 24 << 10;
-/// A sound file has one where the decoder looks.
+/// The maximum number of lossless streams to examine. A valid file has only one in the chunks that the decoder reads.
 const WEBP_STREAMS_MAX: usize = 2;
 
-/// A progressive JPEG, or one with a scan for each component, keeps two bytes of every sample until its last scan.
+/// Estimates the JPEG decoder's memory. For a progressive JPEG, or one with a scan per component, the decoder keeps two
+/// bytes per sample until the last scan.
 ///
-/// It looks at everything that could be a marker, so it does not matter how the decoder skips damaged parts.
+/// Every possible marker is examined, so it does not matter how the decoder skips damaged parts.
 pub(super) fn of_jpeg(jpeg: &[u8], (width, height): Size) -> u64 {
     let (mut samples, mut components, mut is_progressive) = (0, 0, false);
     let (mut scan_components_min, mut copied) = (u8::MAX, 0);
@@ -43,12 +44,12 @@ pub(super) fn of_jpeg(jpeg: &[u8], (width, height): Size) -> u64 {
             _ => {}
         }
     }
-    // Phones append a second JPEG with one component, such as a depth map. The decoder goes by the first scan.
+    // Phones append a second JPEG with one component, such as a depth map. Only the first scan matters to the decoder.
     let keeps_samples = is_progressive || first_scan_components(jpeg).unwrap_or(scan_components_min) < components;
     u64::from(keeps_samples) * 2 * samples + u64::from(width) * JPEG_COLUMN_BYTES + copied
 }
 
-/// None unless only well-formed segments of the usual kinds lead to the first scan.
+/// Returns the number of components in the first scan, or `None` if an unusual or malformed segment precedes it.
 fn first_scan_components(jpeg: &[u8]) -> Option<u8> {
     let mut rest = jpeg.strip_prefix(&[0xff, 0xd8])?;
     loop {
@@ -68,13 +69,13 @@ fn first_scan_components(jpeg: &[u8]) -> Option<u8> {
     }
 }
 
-/// None if the file is damaged.
+/// Estimates the WebP decoder's memory. Returns `None` if the file is damaged.
 pub(super) fn of_webp(webp: &[u8], canvas: Size, has_alpha: bool) -> Option<u64> {
     let top = || chunks(webp.get(12..).unwrap_or_default());
     let is_animated = top()
         .next()
         .is_some_and(|(name, data, _)| name == b"VP8X" && data.first().is_some_and(|flags| flags & 2 != 0));
-    // Only the first frame of an animation is decoded. Its chunks follow its place, size and time.
+    // Only the first frame of an animation is decoded. Its chunks follow its offset, size and duration.
     let frame = top().find(|(name, ..)| *name == b"ANMF").map(|(_, data, _)| data);
     let (head, inner) = frame.and_then(|data| data.split_at_checked(16)).unwrap_or_default();
     let side = |at: usize| Some(u32::from_le_bytes([*head.get(at)?, head[at + 1], head[at + 2], 0]) + 1);
@@ -89,11 +90,12 @@ pub(super) fn of_webp(webp: &[u8], canvas: Size, has_alpha: bool) -> Option<u64>
             Some(groups * WEBP_GROUP_BYTES + pixels(size))
         };
         bytes += match (name, data) {
-            // Without alpha it is decoded with alpha first.
+            // An image without alpha is first decoded into a buffer with alpha.
             (b"VP8L", _) => tables(data.get(5..)?, size)? + u64::from(!has_alpha) * 4 * pixels(size),
             (b"ALPH", [method, stream @ ..]) if method & 3 == 1 => tables(stream, size)? + 5 * pixels(size),
             (b"ALPH", _) => pixels(size),
-            // A lossy frame, under any name. It has a size of its own, which the decoder checks only after all the work.
+            // A lossy frame, under any chunk name. It declares its own size, which the decoder checks only after
+            // decoding.
             (_, &[_, _, _, 0x9d, 0x01, 0x2a, w0, w1, h0, h1, ..]) => {
                 let side = |low, high| u32::from(u16::from_le_bytes([low, high]) & 0x3fff).next_multiple_of(16);
                 pixels((side(w0, w1), side(h0, h1))) * 7 / 4 + length.min(data.len()) as u64
@@ -104,7 +106,7 @@ pub(super) fn of_webp(webp: &[u8], canvas: Size, has_alpha: bool) -> Option<u64>
     Some(bytes + u64::from(is_animated) * 4 * (pixels(size) + pixels(canvas)))
 }
 
-/// The name of each, all that follows its head, and the length that it claims.
+/// Yields each chunk's name, all bytes after its header, and its declared length.
 fn chunks(mut rest: &[u8]) -> impl Iterator<Item = (&[u8], &[u8], usize)> {
     std::iter::from_fn(move || {
         let (head, data) = rest.split_at_checked(8)?;
@@ -122,7 +124,7 @@ pub(super) fn pixels((width, height): Size) -> u64 {
 mod tests {
     use super::*;
 
-    /// 50 megapixels take 143 of the 160 MiB.
+    /// The pixels of a 50-megapixel photo take 143 of the allowed 160 MiB.
     #[test]
     fn the_photo_of_a_phone_needs_little_beside_its_pixels() {
         let frame = |kind| {

@@ -1,19 +1,19 @@
-//! Reads a lossless WebP stream (RFC 9649, section 3) just far enough to know how many groups of prefix codes it has. The
-//! decoder builds tables for all of them, and some 30 bytes of a file can ask for 8 KiB of tables, 65,536 times.
+//! Parses a lossless WebP stream (RFC 9649, section 3) just far enough to count its prefix code groups. The decoder
+//! builds tables for every group, and a file can demand 8 KiB of tables with about 30 bytes, up to 65,536 times.
 
 use super::Size;
 use super::cost::pixels;
 
-/// A side has 14 bits.
+/// Width and height are 14-bit fields.
 const SIDE_MAX: u32 = 1 << 14;
 const LITERALS: usize = 256;
 const LENGTH_CODES: usize = 24;
 const DISTANCE_CODES: usize = 40;
 const CODE_BITS_MAX: usize = 15;
-/// The order in which a stream gives the lengths of the code for code lengths.
+/// The order in which the code lengths of the code-length code appear in a stream.
 const LENGTHS_ORDER: [usize; 19] = [17, 18, 0, 1, 2, 3, 4, 5, 16, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15];
 
-/// `stream` begins behind the header. None if it is damaged.
+/// Returns the number of prefix code groups, or `None` if the stream is damaged. `stream` starts after the header.
 pub(super) fn groups(stream: &[u8], (mut width, height): Size) -> Option<u64> {
     if width > SIDE_MAX || height > SIDE_MAX {
         return None;
@@ -71,14 +71,14 @@ impl Bits<'_> {
         }
     }
 
-    /// An image with one pixel for each block of the picture.
+    /// Skips an image that has one pixel per block of the picture. Returns the same value as `image`.
     fn block_image(&mut self, (width, height): Size) -> Option<u64> {
         let block = 4 << self.take(3)?;
         self.image(pixels((width.div_ceil(block), height.div_ceil(block))))
     }
 
-    /// Skips an image, and gives the largest number that red and green make in it. Copies and the cache only repeat earlier
-    /// pixels, so the literals are enough for that.
+    /// Skips an image and returns the largest value of `red << 8 | green` in it. Only literals need to be examined,
+    /// because back-references and the colour cache repeat earlier pixels.
     fn image(&mut self, pixels: u64) -> Option<u64> {
         let cache_size = self.cache_size()?;
         let green = self.code(LITERALS + LENGTH_CODES + cache_size)?;
@@ -101,7 +101,7 @@ impl Bits<'_> {
         Some(largest as u64)
     }
 
-    /// A length or a distance, less one.
+    /// Reads the extra bits of a length or distance, and returns the value minus one.
     fn with_extra_bits(&mut self, prefix: usize) -> Option<usize> {
         if prefix < 4 {
             return Some(prefix);
@@ -150,7 +150,7 @@ impl Bits<'_> {
         if let [only] = code.symbols[..] {
             return Some(only);
         }
-        // `rank` is the place of the bits so far among the codes of their length.
+        // `rank` is the index of the bits read so far among the codes of that length.
         let (mut rank, mut shorter) = (0, 0);
         for count in &code.counts[1..] {
             rank = rank * 2 + self.take(1)?;
