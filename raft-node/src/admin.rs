@@ -1,4 +1,4 @@
-//! Requests that change or examine the cluster: taken by any node, done by the leader.
+//! Requests that change or inspect the cluster. Any node accepts them, and the leader executes them.
 
 use std::time::Duration;
 
@@ -15,20 +15,20 @@ use crate::peers::admin::{AdminRefusal, AdminReply, AdminRequest};
 use crate::peers::connection::CallError;
 use crate::peers::frame::{Reply, Request};
 
-/// While there is no leader, or it cannot be reached, it is looked for again this often.
+/// The delay between attempts while there is no leader or the leader is unreachable.
 const RETRY_AFTER: Duration = Duration::from_millis(20);
-/// A leader that does not change anything within this is asked no longer by the node itself.
+/// The time-out for reporting this node's new addresses to the leader.
 const TELL_WITHIN: Duration = Duration::from_secs(2);
-/// Longer where nodes are far apart: the leader looks for the node before it believes it.
+/// Round trips added to that time-out, because the leader dials the new address before it accepts it.
 const TELL_ROUND_TRIPS: u32 = 10;
 
 impl<S: StateStore> NodeCore<S> {
-    /// Has the leader do it. Tried again only while it is certain that nothing was begun.
+    /// Executes the request on the leader. Retries only while it is certain that the request was not started.
     pub(crate) async fn admin(&self, request: AdminRequest, deadline: Instant) -> Result<AdminReply, AdminError> {
         if let AdminRequest::AddNode { client_url, .. } | AdminRequest::Moved { client_url, .. } = &request
             && is_encrypted(client_url)
         {
-            // Older builds could not read it.
+            // Older builds cannot read an `https://` URL.
             let allowed = self
                 .need_version(ENCRYPTED_URLS, "a client URL that begins with https://")
                 .await;
@@ -42,7 +42,7 @@ impl<S: StateStore> NodeCore<S> {
                 Some(leader) if leader == self.book.id => {
                     match tokio::time::timeout_at(deadline, self.admin_here(request.clone(), deadline)).await {
                         Ok(outcome) => outcome,
-                        Err(_) => Err(AdminRefusal::Unknown("it took longer than the time given".to_owned())),
+                        Err(_) => Err(AdminRefusal::Unknown("the request timed out at the leader".to_owned())),
                     }
                 }
                 Some(leader) => self.ask_leader(leader, request.clone(), deadline).await,
@@ -79,7 +79,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Done here if this node leads.
+    /// Executes the request on this node, which must be the leader.
     pub(crate) async fn admin_here(
         &self,
         request: AdminRequest,
@@ -111,7 +111,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// The log has this node's old addresses.
+    /// Reports this node's addresses to the leader. Called when the log still has the old ones.
     pub(crate) async fn tell_where_we_are(&self, own: &InitialMember) {
         let request = AdminRequest::Moved {
             id: own.id,
@@ -122,9 +122,9 @@ impl<S: StateStore> NodeCore<S> {
         let within = TELL_WITHIN + self.round_trips.expected() * TELL_ROUND_TRIPS;
         match self.admin(request, Instant::now() + within).await {
             Ok(_) => {
-                tracing::info!(peer_addr = %own.peer_addr, client_url = %own.client_url, "the cluster knows where this node is now")
+                tracing::info!(peer_addr = %own.peer_addr, client_url = %own.client_url, "the cluster has recorded this node's new addresses")
             }
-            Err(error) => tracing::warn!(%error, "the cluster does not know yet where this node is now"),
+            Err(error) => tracing::warn!(%error, "failed to report this node's new addresses to the cluster"),
         }
     }
 }

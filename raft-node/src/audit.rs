@@ -1,10 +1,11 @@
-//! Writes the audit down (see `quorate_state_machine::audit`): a JSON object a line, to a file or to standard output.
+//! Writes the audit log (see `quorate_state_machine::audit`) to a file or to standard output, one JSON object per line.
 //!
-//! The records are in the state, so a node reads them at its own pace. What cannot be written, because a disk is full or
-//! nobody reads the output, waits there for as long as the journal is kept, and nothing else waits for it.
+//! The records are stored in the state, so a node reads them at its own pace. If the output blocks, because a disk is
+//! full or nothing reads it, the records stay in the state for as long as the journal is kept. No other work is
+//! delayed.
 //!
-//! How far the node is lies in the state too. That may be some seconds old after a crash, so a file goes on after its own
-//! last line.
+//! The node's cursor is also stored in the state. After a crash it may be a few seconds old, so output to a file
+//! resumes after the file's last line.
 
 mod line;
 mod output;
@@ -26,29 +27,29 @@ pub use self::output::{Output, Stalled, Target};
 use crate::node::NodeCore;
 use crate::own_command::{OF_THE_NODE, own_command};
 
-/// Records that are read at once: some 100 kB.
+/// The number of records per read, about 100 kB.
 const RECORDS_AT_ONCE: usize = 256;
-/// After news, others may come: a busy store has many changes, and few of them are in the audit.
+/// The delay between a journal change and the next read. A busy store has many changes, and few of them are audited.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// How often the place is kept while there is something to write. Each costs an entry of the log.
+/// How often the cursor is saved while records are being written. Each save costs a log entry.
 const KEEP_EVERY: Duration = Duration::from_secs(10);
-/// And while there is not: before the journal is cut there.
+/// How often the cursor is saved otherwise, so that the journal is not trimmed past it.
 const KEEP_AT_REST: Duration = Duration::from_secs(600);
 const KEEP_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_millis(200);
-/// A new cluster has raised its version by then.
+/// A new cluster normally finishes its version upgrade within this time.
 const RAISED_WITHIN: Duration = Duration::from_secs(10);
-/// How long a node that goes down waits for its output.
+/// How long shutdown waits for the output.
 const FINISH_WITHIN: Duration = Duration::from_secs(2);
 
-/// The audit as this node writes it.
+/// A handle to the task that writes this node's audit log.
 pub struct Audit {
     stop: CancellationToken,
     task: JoinHandle<()>,
 }
 
 impl Audit {
-    /// Without an output, the node says that it writes no audit any more, if it did before.
+    /// Starts the task. Without an output, the task only deletes this node's cursor, if it has one.
     pub fn start<S: StateStore>(core: Arc<NodeCore<S>>, output: Option<Output>) -> Self {
         let stop = CancellationToken::new();
         let stopped = stop.clone();
@@ -69,7 +70,7 @@ impl Audit {
         Self { stop, task }
     }
 
-    /// Writes what there is, and keeps the place. What comes later is written after the next start.
+    /// Writes the pending records and saves the cursor. Later records are written after the next start.
     pub async fn finish(self) {
         self.stop.cancel();
         let abort = self.task.abort_handle();
@@ -99,7 +100,7 @@ impl<S: StateStore> NodeCore<S> {
             let Trail { records, next, gap } = aside_if(true, look)?;
             let mut lines = Vec::new();
             if let Some(kept_from) = gap {
-                tracing::warn!(after = %position, "some of the audit was no longer kept before it was written");
+                tracing::warn!(after = %position, "audit records may have expired before they were written");
                 line::gap(&mut lines, self.book.id, position, kept_from);
             }
             for (position, at_ms, record) in &records {
@@ -111,7 +112,7 @@ impl<S: StateStore> NodeCore<S> {
             let due = kept_at + if is_written { KEEP_EVERY } else { KEEP_AT_REST };
             if kept != position && (is_last || due <= Instant::now()) {
                 output.sync().await;
-                // If it fails it is tried again with the next news.
+                // A failed save is retried later.
                 if self.keep_audit(self.book.id, Some(position)).await.is_ok() {
                     (kept, is_written) = (position, false);
                 }
@@ -140,14 +141,14 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Where to go on. From the first time on, changes are recorded.
+    /// Returns the position at which to resume. On first use it saves a cursor, which turns audit recording on.
     async fn begin_audit(&self, output: &Output) -> Result<Position, Fatal> {
         self.tell_if_too_old().await;
         loop {
             let place = self.audit_place().await?;
             match (place, output.last()) {
                 (None, _) => drop(self.keep_audit(self.book.id, Some(self.position())).await),
-                // A file of another cluster may speak of what has not happened here.
+                // Check the file's position: a file from another cluster may be ahead of this state.
                 (Some(place), Some(last))
                     if last.epoch == place.epoch
                         && last.revision <= self.position().revision
@@ -161,7 +162,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Who wants an audit hears why there is none yet.
+    /// Logs a warning if the cluster version stays too low for the audit log.
     async fn tell_if_too_old(&self) {
         let mut applied = self.applied.clone();
         let raised = applied.wait_for(|now| now.version >= AUDIT);
@@ -170,7 +171,7 @@ impl<S: StateStore> NodeCore<S> {
             tracing::warn!(
                 version,
                 needed = AUDIT,
-                "the audit begins when the cluster has the version for it: upgrade all nodes"
+                "the cluster version is too low for the audit log: upgrade all nodes"
             );
         }
     }
@@ -183,10 +184,10 @@ impl<S: StateStore> NodeCore<S> {
         Ok(())
     }
 
-    /// How far the node has said that it is, when it last could.
+    /// Returns the cursor that this node last saved, if any.
     async fn audit_place(&self) -> Result<Option<Position>, Fatal> {
         let mut applied = self.applied.clone();
-        // Below that version there is no audit.
+        // Older cluster versions have no audit log.
         let has_audit = applied.wait_for(|now| now.version >= AUDIT).await.is_ok();
         while has_audit && self.catch_up().await.is_err() {
             if self.stopping.is_cancelled() {
@@ -214,12 +215,12 @@ impl<S: StateStore> NodeCore<S> {
         };
         let outcome = self.write_command(command.into(), options).await?;
         if let Err(refused) = outcome.response {
-            tracing::error!(reason = %refused.detail, "the audit's place was not kept");
+            tracing::error!(reason = %refused.detail, "failed to save the audit cursor");
         }
         Ok(())
     }
 
-    /// The leader's part: nodes that have left the cluster write nothing any more.
+    /// Deletes the cursors of nodes that were removed from the cluster. Runs on the leader.
     pub(crate) async fn forget_auditors(&self) -> Result<(), Fatal> {
         let places = self.state.read(|view| audit::places(view, SpaceId::MAIN))?;
         for (node, _) in places {

@@ -16,7 +16,7 @@ pub(crate) struct AwaitingPeers {
     home: Home,
     /// The nodes that have not answered with an empty directory yet.
     missing: watch::Receiver<Vec<u64>>,
-    /// Nothing changes in this time.
+    /// Never changes while the node waits.
     revision: watch::Sender<u64>,
 }
 
@@ -32,7 +32,7 @@ impl AwaitingPeers {
 
     fn reason(&self) -> String {
         let missing = &*self.missing.borrow();
-        format!("it has the data of a new cluster, and waits until the nodes {missing:?} start with empty directories")
+        format!("it has a new cluster's data and is waiting for the nodes {missing:?} to start with empty directories")
     }
 
     fn not_ready<T: Send + 'static, E: From<ReplicaError> + Send + 'static>(&self) -> BoxFuture<'static, Result<T, E>> {

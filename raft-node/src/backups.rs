@@ -1,8 +1,8 @@
-//! States that are held for whoever copies them away: checkpoints, handed out in pieces.
+//! Holds checkpoints of the state for backups, and serves them to clients in pieces.
 //!
-//! A checkpoint shares its files with the state, so holding one costs only what the state has rewritten since. It has
-//! nothing to do with the log, which is cut as ever. Each is given up after a while, whether it was read or not, and at
-//! once when the disk fills up: the backup then begins again.
+//! A checkpoint shares its files with the state, so it costs only the space of the files that the state has rewritten
+//! since. It does not delay log compaction. A checkpoint is released after a time limit, whether or not it was read,
+//! and immediately when the disk is nearly full. The backup must then start again.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -19,21 +19,23 @@ use crate::files::archive::{self, Archive};
 use crate::node::NodeCore;
 use crate::tasks::run_blocking;
 
-/// Backups that one node holds at a time. One more is refused, unless one of these was read to its end, or is read no more.
+/// The maximum number of backups that a node holds. One more is refused, unless it can evict a backup that is idle or
+/// was read completely.
 const AT_ONCE_MAX: usize = 2;
-/// Nobody has asked for a piece for so long: another backup may take the place.
+/// The idle time after which a new backup may evict a held one.
 const GIVES_WAY_AFTER: Duration = Duration::from_secs(60);
-/// The same, and it is given up in any case.
+/// The idle time after which a backup is always released.
 const IDLE_MAX: Duration = Duration::from_secs(600);
-/// The longest that anybody may take: by then the state may have rewritten all of its files.
+/// The maximum age of a held backup. By then the state may have rewritten all of its files.
 const AGE_MAX: Duration = Duration::from_secs(24 * 3600);
 const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// Large enough that a backup is few files, small enough that a few of them fit into the memory of both ends.
+/// The size of a piece: large enough that a backup has few files, and small enough that client and node can keep
+/// several pieces in memory.
 const PIECE_BYTES: u64 = 4 << 20;
 
 #[derive(Debug, Default)]
 pub struct Backups {
-    /// Held for a look-up, never across an await.
+    /// The lock is held only for a look-up, never across an await.
     held: Mutex<Vec<Held>>,
 }
 
@@ -42,13 +44,13 @@ struct Held {
     id: String,
     began: Instant,
     asked: Instant,
-    /// None while the checkpoint is being made.
+    /// `None` while the checkpoint is being made.
     reader: Option<Reader>,
-    /// Pieces that nobody has asked for yet, counted from 1.
+    /// The numbers of the pieces that have not been requested yet. Numbers start at 1.
     unread: BTreeSet<u64>,
 }
 
-/// The files of the checkpoint, and after them the contents that it names.
+/// Reads the files of the checkpoint, followed by the uploaded contents that the checkpoint references.
 #[derive(Debug, Clone)]
 struct Reader {
     state: PieceReader,
@@ -76,7 +78,7 @@ impl Reader {
 }
 
 impl Held {
-    /// It may make room for another one.
+    /// Returns whether a new backup may evict this one.
     fn gives_way(&self, now: Instant) -> bool {
         self.reader.is_some() && (self.unread.is_empty() || now - self.asked >= GIVES_WAY_AFTER)
     }
@@ -100,7 +102,7 @@ impl Backups {
         self.held().iter().map(|held| held.began.into_std()).min()
     }
 
-    /// Takes a place, that of an abandoned backup if need be.
+    /// Reserves a slot, evicting an idle or completely read backup if necessary.
     fn take_place(&self, id: &str, now: Instant) -> Result<(), ReplicaError> {
         let mut held = self.held();
         let mut gone = None;
@@ -112,7 +114,7 @@ impl Backups {
                 Some(at) => gone = Some(held.remove(at)),
                 None => {
                     return Err(ReplicaError::Overloaded(format!(
-                        "{AT_ONCE_MAX} backups of this node are under way"
+                        "{AT_ONCE_MAX} backups of this node are already in progress"
                     )));
                 }
             }
@@ -125,7 +127,7 @@ impl Backups {
             unread: BTreeSet::new(),
         });
         drop(held);
-        // Outside the lock: it removes files.
+        // Drop it outside the lock, because dropping deletes files.
         drop(gone);
         Ok(())
     }
@@ -145,7 +147,7 @@ impl Backups {
         over
     }
 
-    /// For whoever asks for this piece.
+    /// Returns the reader of a backup, and records that `piece` was requested.
     fn reader(&self, id: &str, piece: u64, now: Instant) -> Option<Reader> {
         let mut held = self.held();
         let held = held.iter_mut().find(|held| held.id == id)?;
@@ -155,7 +157,7 @@ impl Backups {
     }
 }
 
-/// Gives the place back if the checkpoint does not come about.
+/// A guard that frees the slot if creating the checkpoint fails.
 struct Place<'a> {
     backups: &'a Backups,
     id: &'a str,
@@ -168,7 +170,8 @@ impl Drop for Place<'_> {
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Holds the state as it is now: all that was acknowledged before, or all that this node has.
+    /// Creates and holds a checkpoint. At the linearizable level it has every write acknowledged before the call. At
+    /// other levels it has whatever this node has applied.
     pub(crate) async fn begin_backup(&self, level: Level, deadline: Instant) -> Result<Backup, AdminError> {
         if self.disk.is_low() {
             return Err(ReplicaError::DiskFull.into());
@@ -181,7 +184,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         match level {
             Level::Linearizable => self.catch_up_by(deadline).await?,
-            // It may be the only node that is left, and would wait in vain to hear from others.
+            // Do not wait for a majority: this may be the only node left.
             Level::Local | Level::Present => {}
         }
         let now = self.state.read_once(|view| query::standing(view, SpaceId::MAIN));
@@ -217,17 +220,17 @@ impl<S: StateStore> NodeCore<S> {
             pieces: reader.pieces(),
             files: reader.files(),
         };
-        tracing::info!(%id, bytes = reader.bytes(), "a backup begins");
+        tracing::info!(%id, bytes = reader.bytes(), "started a backup");
         self.backups.fill(&id, reader, Instant::now());
         drop(place);
         Ok(backup)
     }
 
-    /// Counted from 1.
+    /// Returns one piece of a backup. Piece numbers start at 1.
     pub(crate) async fn read_backup(&self, id: &str, piece: u64) -> Result<Bytes, AdminError> {
         let gone = || {
             AdminError::NotFound(format!(
-                "this node does not hold a backup {id} (any more): begin another one"
+                "backup {id} is unknown on this node or has expired: start a new backup"
             ))
         };
         let reader = self.backups.reader(id, piece, Instant::now()).ok_or_else(gone)?;
@@ -238,7 +241,7 @@ impl<S: StateStore> NodeCore<S> {
         read.map_err(|error| ReplicaError::NotReady(format!("the piece could not be read: {error}")).into())
     }
 
-    /// Counted from 0.
+    /// Reads one piece. Here piece numbers start at 0.
     async fn read_piece(&self, Reader { state, archive }: Reader, piece: u64) -> std::io::Result<Bytes> {
         let in_archive = |piece: u64| (piece * PIECE_BYTES).saturating_sub(state.pieces().total_bytes());
         let range = in_archive(piece)..in_archive(piece + 1);
@@ -253,7 +256,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-/// Gives up what nobody reads, what takes too long, and everything while the disk is nearly full.
+/// Releases backups that are idle or too old, and all backups while the disk is nearly full.
 pub async fn give_up_backups<S: StateStore>(core: Arc<NodeCore<S>>) {
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
@@ -263,7 +266,7 @@ pub async fn give_up_backups<S: StateStore>(core: Arc<NodeCore<S>>) {
             .backups
             .give_up(|held| held.is_over(now) || held.reader.is_some() && is_low);
         for held in over {
-            tracing::info!(id = held.id, is_low, "a backup is not held any longer");
+            tracing::info!(id = held.id, is_low, "released the checkpoint of a backup");
         }
     }
 }
@@ -299,13 +302,13 @@ mod tests {
         now += GIVES_WAY_AFTER / 2;
         backups.take_place("c", now).unwrap();
         assert!(backups.reader("b", 1, now).is_none() && !tmp.path().join("b").exists());
-        // One that was read to its end gives way at once.
+        // A backup that was read completely can be evicted immediately.
         backups.fill("c", reader(&tmp.path().join("c")), now);
         assert!(backups.take_place("d", now).is_err());
         assert!(backups.reader("a", 1, now).is_some());
         backups.take_place("d", now).unwrap();
         assert!(backups.reader("a", 1, now).is_none() && backups.reader("c", 1, now).is_some());
-        // One that does not come about leaves its place.
+        // A backup whose checkpoint fails frees its slot.
         drop(Place {
             backups: &backups,
             id: "d",

@@ -1,8 +1,8 @@
-//! The first start of a cluster: the same flags on every node, and exactly one initialisation.
+//! The first start of a cluster. All nodes get the same flags, and exactly one of them initialises the cluster.
 //!
-//! Only the node with the lowest listed id initialises, and only after every listed peer has reported
-//! an empty store. What it writes first into the log holds every node's store id, so that a disk that
-//! is wiped later is recognised. Every other node waits to be contacted.
+//! That node is the one with the lowest listed id. It initialises only after every listed peer has reported an empty
+//! store. Its first log entry holds every node's store id, so that a disk that is wiped later is recognised. All other
+//! nodes wait to be contacted.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,15 +23,15 @@ use crate::peers::handshake::{Greeted, HandshakeError};
 use crate::peers::pool::DIAL_TIMEOUT;
 use crate::types::{Member, Membership, StoredMembership};
 
-/// Peers that are still starting are asked again after this.
+/// The delay before peers that are still starting are dialled again.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// How often an empty node that waits for a leader greets its peers.
+/// How often an empty node dials its peers while it waits for a leader.
 const GREET_EVERY: Duration = Duration::from_secs(1);
-/// How often a node that waits for its peers says so.
+/// How often a node logs that it is waiting for its peers.
 const SAY_AFTER: Duration = Duration::from_secs(5);
 
-/// Initialises the cluster if that is this node's part. Returns when it is done or when there is
-/// nothing to do; an error means that this node must not run.
+/// Initialises the cluster if this node has the lowest id. Returns when that is done or there is nothing to do. An
+/// error means that this node must not run.
 pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[InitialMember]) -> anyhow::Result<()> {
     if core
         .raft
@@ -65,8 +65,8 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
                     members.insert(peer.id, peer.store_id);
                 }
                 Some(peer) => {
-                    // An initialised cluster whose membership lacks this node, or one in the making
-                    // by flags that differ. Its leader decides; this node does not initialise.
+                    // Either an initialised cluster does not include this node, or another cluster is being formed with
+                    // different flags. Its leader decides, so this node must not initialise.
                     tracing::info!(
                         peer = peer.id,
                         "a peer belongs to a cluster already: this node waits for its leader"
@@ -90,8 +90,8 @@ pub async fn bootstrap<S: StateStore>(core: Arc<NodeCore<S>>, initial: &[Initial
     }
 }
 
-/// Greets the peers until a leader has made this node a member. No leader contacts an id that was removed, so the node
-/// has to ask to find that out.
+/// Dials the peers until a leader has made this node a member. A leader never contacts a removed id, so the node can
+/// only learn of its removal from a handshake.
 async fn wait_for_leader<S: StateStore>(core: &NodeCore<S>, initial: &[InitialMember]) -> anyhow::Result<()> {
     loop {
         tokio::select! {
@@ -107,7 +107,7 @@ async fn wait_for_leader<S: StateStore>(core: &NodeCore<S>, initial: &[InitialMe
     }
 }
 
-/// None: not there yet.
+/// Performs a handshake with a peer. Returns `None` if the peer is not reachable yet.
 pub(crate) async fn greet<S: StateStore>(
     core: &NodeCore<S>,
     member: &InitialMember,
@@ -139,13 +139,13 @@ pub(crate) async fn greet<S: StateStore>(
             ..
         }) => Err(IdRefused(removed_message(core.book.id, member.id))),
         Err(error) => {
-            tracing::debug!(peer = member.id, %error, "a peer is not there yet");
+            tracing::debug!(peer = member.id, %error, "a peer is not reachable yet");
             Ok(None)
         }
     }
 }
 
-/// What an operator reads when a node's directory was emptied or swapped.
+/// Returns the error message for a node whose data directory was emptied or swapped.
 pub fn wiped_message(id: u64, own: u128, told_by: u64, known: u128) -> String {
     format!(
         "the data directory of node {id} is not the one that the cluster knows: it has store {own:032x}, but node \
@@ -188,8 +188,8 @@ async fn initialise<S: StateStore>(
     Ok(())
 }
 
-/// The cluster's id is made of the store ids of its first members, which are random: every node
-/// derives the same one from the first entry of the log.
+/// Returns the cluster id if `membership` is the first log entry. The id is a hash of the first members' random store
+/// ids, so every node derives the same id from that entry.
 pub fn cluster_id_of(membership: &StoredMembership) -> Option<String> {
     let is_first = membership.log_id().is_some_and(|log_id| log_id.index == 0);
     is_first.then(|| cluster_id_from(membership.membership()))

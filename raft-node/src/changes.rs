@@ -1,10 +1,12 @@
-//! Changes of the membership: one at a time, decided by the leader, refused when they would cost the
-//! cluster its quorum.
+//! Membership changes. The leader makes one change at a time, and refuses a change that would leave the cluster without
+//! a quorum.
 //!
-//! A node that is added goes through three steps: the leader contacts it (who is it, is its store empty?),
-//! makes it a learner, and, when it has caught up, a voter; one that replaces another takes its place in
-//! the same joint change (Raft paper, section 6). From the second step on all of it is in the log, so that
-//! a new leader goes on where the old one stopped: every learner is on its way to become a voter.
+//! Adding a node takes three steps. The leader contacts the node to learn its identity and check that its store is
+//! empty. Then it makes the node a learner and, once it has caught up, a voter. If the node replaces another, one joint
+//! change adds the new voter and removes the old one (Raft paper, section 6).
+//!
+//! From the second step on, the progress is in the log, and every learner is meant to become a voter. So a new leader
+//! continues where the old one stopped.
 
 mod decisions;
 mod driver;
@@ -30,16 +32,16 @@ use crate::node::NodeCore;
 use crate::peers::admin::{AdminRefusal, AdminReply, Change, ChangeStep};
 use crate::types::{Member, TypeConfig};
 
-/// How often the leader looks whether the next step of a change can be taken.
+/// How often the leader checks whether it can take the next step of a change.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// A change of the log that is not committed by then is looked at again; it may still be.
+/// How long to wait for a membership entry to commit. The entry may still commit after this time-out.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Members at once. Every write waits for a majority of the voters, and each node holds connections to
-/// all others; 3 and 5 are usual.
+/// The maximum number of members; 3 and 5 are usual. Every write waits for a majority of the voters, and each node
+/// keeps connections to all others.
 const MEMBERS_MAX: usize = 9;
 
 impl<S: StateStore> NodeCore<S> {
-    /// The membership, if nothing about it is under way.
+    /// Returns the membership, or a conflict if it is uncommitted or joint.
     pub(crate) fn settled(&self) -> Result<Standing, AdminRefusal> {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
@@ -52,7 +54,8 @@ impl<S: StateStore> NodeCore<S> {
         Ok(Standing::of(effective))
     }
 
-    /// Who has answered something that the leader sent within this time.
+    /// Returns the nodes that have answered a request that the leader sent within the last `time`, plus the leader
+    /// itself.
     fn answered_within(&self, time: Duration) -> BTreeSet<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -63,7 +66,7 @@ impl<S: StateStore> NodeCore<S> {
         heard.map(|(id, _)| *id).chain([self.book.id]).collect()
     }
 
-    /// What this node, as the leader, knows of changes.
+    /// Returns the running and recently finished membership changes. The list is empty unless this node leads.
     pub fn changes_shown(&self) -> Vec<Change> {
         if !self.leads() {
             return Vec::new();
@@ -83,7 +86,7 @@ impl<S: StateStore> NodeCore<S> {
         for (id, member) in standing.nodes.iter().filter(|(id, _)| !standing.voters.contains(id)) {
             let matched = replication.get(id).copied().flatten().map_or(0, |log_id| log_id.index);
             let files = if self.newest_file().is_some() {
-                "; it votes when it has all files too"
+                "; it must also copy all files before it votes"
             } else {
                 ""
             };
@@ -109,7 +112,7 @@ impl<S: StateStore> NodeCore<S> {
         changes
     }
 
-    /// Waits until this node, as the leader, knows everything that was decided before.
+    /// Confirms that this node leads, and waits until it has applied everything committed before the call.
     pub(crate) async fn know_all(&self) -> Result<(), AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
@@ -138,7 +141,7 @@ impl<S: StateStore> NodeCore<S> {
         let _turn = self.changes.turn.lock().await;
         let pending = self.changes.shown().pending.clone();
         if let Some(mut pending) = pending {
-            // A node that joins asks by itself, and may come before the operator who says what for.
+            // A joining node sends this request itself, possibly before the operator says which node it replaces.
             if pending.node == node && pending.replaces.is_none() && replaces.is_some() {
                 let standing = self.settled()?;
                 self.check_replaced(&standing, id, replaces).await?;
@@ -156,7 +159,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         if self.book.was_removed(id) {
             return Err(AdminRefusal::Invalid(format!(
-                "node {id} was removed from this cluster, and an id is never used again: take a new one"
+                "node {id} was removed from this cluster, and an id is never used again: choose a new id"
             )));
         }
         let standing = self.settled()?;
@@ -184,11 +187,11 @@ impl<S: StateStore> NodeCore<S> {
                 };
             }
             if replaces.is_none_or(|old| !standing.nodes.contains_key(&old)) {
-                return begun(change(id, replaces, ChangeStep::Done, "it is a voter".to_owned()));
+                return begun(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned()));
             }
         }
         if let (Some(old), Some(_)) = (replaces, known) {
-            // It is a voter already: what is left is the removal.
+            // The new node is already a voter, so only the removal of the old one remains.
             drop(_turn);
             self.remove_node_here(old).await?;
             return begun(change(
@@ -214,7 +217,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         if standing.nodes.len() >= MEMBERS_MAX + usize::from(replaces.is_some()) {
             return Err(AdminRefusal::Conflict(format!(
-                "the cluster has {} nodes; it takes {MEMBERS_MAX} at most",
+                "the cluster has {} nodes; the maximum is {MEMBERS_MAX}",
                 standing.nodes.len()
             )));
         }
@@ -228,26 +231,27 @@ impl<S: StateStore> NodeCore<S> {
         };
         self.book.set_candidate(Some(pending.node.clone()));
         let begun_change = pending.change(ChangeStep::Contacting, pending.detail.clone());
-        tracing::info!(node = id, ?replaces, "a node is to be added");
+        tracing::info!(node = id, ?replaces, "adding a node");
         self.changes.shown().pending = Some(pending);
         self.changes.wake.notify_one();
         begun(begun_change)
     }
 
-    /// Whether `id` may take the place of that node in one change.
+    /// Checks that node `id` may replace the node `replaces` in one change.
     async fn check_replaced(&self, standing: &Standing, id: u64, replaces: Option<u64>) -> Result<(), AdminRefusal> {
         let Some(old) = replaces else { return Ok(()) };
         if old == id || !standing.voters.contains(&old) {
             return Err(AdminRefusal::Invalid(format!(
-                "node {old}, which it is to replace, is no other voter of this cluster"
+                "cannot replace node {old}: it must be a voter of this cluster, and not the new node itself"
             )));
         }
         let allowed = self.need_version(REPLACES, "replacing a node in one change").await;
         allowed.map_err(AdminRefusal::Conflict)
     }
 
-    /// [`check_quorum_with`] with patience. Only answers to what was sent after the question count: a
-    /// node that died a moment ago must not pass for alive, nor one that a new leader has not asked yet for dead.
+    /// Repeats [`check_quorum_with`] until it passes or a lease has elapsed. Only answers to requests sent after this
+    /// call count, so a node that has just died does not count as alive. The waiting keeps a node that a new leader has
+    /// not contacted yet from counting as dead.
     async fn check_quorum_in_time(
         &self,
         standing: &Standing,
@@ -267,7 +271,7 @@ impl<S: StateStore> NodeCore<S> {
 
     pub(crate) async fn remove_node_here(&self, id: u64) -> Result<AdminReply, AdminRefusal> {
         self.know_all().await?;
-        // Not while the node is being made a learner: then it is no longer to be called off.
+        // Wait for any attempt to make the node a learner, because such an attempt cannot be cancelled.
         let _turn = self.changes.turn.lock().await;
         let pending = {
             let mut shown = self.changes.shown();
@@ -277,7 +281,7 @@ impl<S: StateStore> NodeCore<S> {
         if let Some(pending) = pending {
             self.book.set_candidate(None);
             self.changes
-                .end(pending.change(ChangeStep::Failed, "it was called off".to_owned()));
+                .end(pending.change(ChangeStep::Failed, "the change was cancelled".to_owned()));
             return Ok(AdminReply::Done);
         }
         let standing = self.settled()?;
@@ -289,7 +293,7 @@ impl<S: StateStore> NodeCore<S> {
         let is_voter = standing.voters.contains(&id);
         if is_voter {
             if standing.voters.len() == 1 {
-                return Err(AdminRefusal::Conflict("it is the only voter".to_owned()));
+                return Err(AdminRefusal::Conflict("cannot remove the only voter".to_owned()));
             }
             if let Some((other, _)) = standing.learner() {
                 return Err(AdminRefusal::Conflict(format!(
@@ -299,12 +303,12 @@ impl<S: StateStore> NodeCore<S> {
             self.check_quorum_in_time(&standing, None, Some(id)).await?;
             if !self.have_all_files(&(&standing.voters - &[id].into())).await {
                 return Err(AdminRefusal::Conflict(
-                    "the nodes that would be left are still copying files: ask again later".to_owned(),
+                    "the remaining nodes are still copying files: try again later".to_owned(),
                 ));
             }
         }
         if id == self.book.id {
-            // Whoever leads next removes it, so that no write waits for an election.
+            // Let the next leader remove this node, so that writes do not wait for an election.
             self.transfer_here(None).await?;
             return Err(AdminRefusal::NotLeader);
         }
@@ -315,18 +319,18 @@ impl<S: StateStore> NodeCore<S> {
         let shown_while = Removing::of(&self.changes, id);
         self.commit_change(change).await?;
         drop(shown_while);
-        self.changes.end(removal(id, ChangeStep::Done, "it was removed"));
+        self.changes.end(removal(id, ChangeStep::Done, "the node was removed"));
         Ok(AdminReply::Done)
     }
 
     pub(crate) async fn commit_change(&self, change: ChangeMembers<u64, Member>) -> Result<(), AdminRefusal> {
-        // Removed nodes go altogether.
+        // A removed voter leaves the cluster instead of becoming a learner.
         let retain = false;
         match timeout(COMMIT_TIMEOUT, self.raft.change_membership(change, retain)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(explain(error)),
             Err(_) => Err(AdminRefusal::Unknown(
-                "no majority has confirmed it in time; it may still be".to_owned(),
+                "no majority confirmed the change in time; it may still be committed".to_owned(),
             )),
         }
     }

@@ -8,16 +8,16 @@ use quorate_state_machine::EntryMeta;
 use quorate_state_machine::planted::{Bug, is_planted};
 use tokio::time::Instant;
 
-/// Milliseconds since 1970, for showing. It may jump.
+/// A wall clock, in milliseconds since 1970. It may jump, so it is used for timestamps, not for expiry.
 pub type Wall = Arc<dyn Fn() -> u64 + Send + Sync>;
 
-/// The clock of a node, for who proposes and for who looks for what has expired.
+/// A node's clock, used to stamp proposals and to find out what has expired.
 ///
-/// `elapsed_ms` goes on from what was applied when a leadership began, by this process's monotonic time.
-/// Time without a leader does not count, and a wall clock that jumps expires nothing.
+/// When a node becomes leader, `elapsed_ms` continues from the last applied value and advances with this process's
+/// monotonic clock. So time without a leader does not count, and a jump of the wall clock expires nothing.
 #[derive(Clone)]
 pub struct Clock {
-    /// The leadership that is or was last. Held for a comparison, never across an await.
+    /// The current or most recent leadership. The lock is held only for a comparison, never across an await.
     current: Arc<Mutex<Option<Leadership>>>,
     wall: Wall,
 }
@@ -55,22 +55,22 @@ impl Clock {
         }
     }
 
-    /// A new term goes on from where the applied state stands, `applied_ms`.
+    /// Returns the leadership of `term`. A new one starts at `applied_ms`, the clock of the applied state.
     fn leadership(&self, term: u64, applied_ms: u64) -> Leadership {
         let mut current = self.current.lock().expect("nothing panics while it holds the lock");
-        // What was still to be applied when the term began may have been stamped later.
+        // Restart the clock if it is behind: entries applied after the term began may have later stamps.
         let goes_on = current.filter(|of| of.term == term && of.elapsed_ms() >= applied_ms);
         let leadership = goes_on.unwrap_or_else(|| Leadership::begin(term, applied_ms));
         *current = Some(leadership);
         leadership
     }
 
-    /// The replicated clock, as this node's leadership of the term has it.
+    /// Returns the replicated clock as seen by this node as the leader of `term`.
     pub fn elapsed_ms(&self, term: u64, applied_ms: u64) -> u64 {
         self.leadership(term, applied_ms).elapsed_ms()
     }
 
-    /// What to write on an entry now.
+    /// Returns the timestamps for an entry that is proposed now.
     pub fn stamp(&self, term: u64, applied_ms: u64) -> EntryMeta {
         let leadership = self.leadership(term, applied_ms);
         EntryMeta {
@@ -91,7 +91,7 @@ impl fmt::Debug for Clock {
     }
 }
 
-/// By this machine's clock; 0 for a clock before 1970.
+/// Returns this machine's time in milliseconds since 1970, or 0 if its clock is earlier than that.
 pub fn wall_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_millis()).unwrap_or(u64::MAX)

@@ -1,5 +1,5 @@
-//! The time of day on which most nodes agree. A leader stamps entries with it, so one wrong clock does not reach the
-//! history. Nothing here waits or fails: clocks never stop writes.
+//! The wall-clock time on which most nodes agree. The leader stamps entries with it, so that one wrong clock does not
+//! affect message history. Nothing here blocks or fails, so clock problems never stop writes.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -10,23 +10,25 @@ use tokio::time::Instant;
 
 use crate::clock::Wall;
 
-/// A clock that is further from the cluster's time is wrong.
+/// A clock counts as wrong if it differs from the cluster's time by more than this.
 pub(crate) const OFFSET_MAX_MS: u64 = 2000;
-/// A slower answer says too little about the peer's clock: the error is half of the round trip.
+/// Clock readings with a longer round trip are ignored, because their error is up to half of the round trip.
 const ROUND_TRIP_MAX: Duration = Duration::from_secs(1);
-/// 2025-01-01, before this program was written. An earlier clock was never set, and does not count.
+/// 2025-01-01, which is before this program was written. A clock that shows an earlier time was never set and is
+/// ignored.
 const EARLIEST_MS: u64 = 1_735_689_600_000;
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
 pub(crate) struct ClusterTime {
     own: Wall,
-    /// Held for a look-up, never across an await.
+    /// The lock is held only for a look-up, never across an await.
     known: Mutex<Known>,
 }
 
 #[derive(Default)]
 struct Known {
-    /// What each member's clock showed, and when. The monotonic clock carries it on, also while that member is down.
+    /// Each member's last clock reading, and when it was taken. Readings are extrapolated with the monotonic clock,
+    /// also while the member is down.
     peers: BTreeMap<u64, (u64, Instant)>,
     warned: Option<Instant>,
 }
@@ -39,12 +41,12 @@ impl ClusterTime {
         }
     }
 
-    /// This machine's clock, uncorrected.
+    /// Returns this machine's time, uncorrected.
     pub(crate) fn own_ms(&self) -> u64 {
         (self.own)()
     }
 
-    /// This machine's clock if it is right, else the cluster's time.
+    /// Returns this machine's time if it is close to the cluster's time, and the cluster's time otherwise.
     pub(crate) fn now_ms(&self) -> u64 {
         let own = self.own_ms();
         let median = self.median_ms(own);
@@ -54,13 +56,13 @@ impl ClusterTime {
         }
     }
 
-    /// How far this machine's clock is ahead of the cluster's time.
+    /// Returns how far this machine's clock is ahead of the cluster's time.
     pub(crate) fn offset_ms(&self) -> i64 {
         let own = self.own_ms();
         own.checked_signed_diff(self.median_ms(own)).unwrap_or(i64::MAX)
     }
 
-    /// The peer has just answered a question that was sent at `sent`.
+    /// Records a peer's clock reading, which has just arrived in reply to a request sent at `sent`.
     pub(crate) fn measured(&self, peer: u64, wall_ms: u64, sent: Instant) {
         let round_trip = sent.elapsed();
         if round_trip <= ROUND_TRIP_MAX {
@@ -84,8 +86,8 @@ impl ClusterTime {
         }
     }
 
-    /// Of two middle clocks the earlier one counts. A stamp that is too late hides all later messages of its room from
-    /// `?at=`, while one that is too early misplaces only its own message.
+    /// Returns the median of all clocks. Of two middle values it takes the earlier one: a stamp that is too late hides
+    /// all later messages of its room from `?at=`, while one that is too early misplaces only its own message.
     fn median_ms(&self, own: u64) -> u64 {
         let known = self.known();
         let since_ms = |at: &Instant| u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX);
@@ -128,7 +130,7 @@ mod tests {
         }
         assert_eq!(time(NOW + 5000, &[NOW, NOW]).offset_ms(), 5000);
         assert_eq!(time(NOW - 5000, &[NOW, NOW]).offset_ms(), -5000);
-        assert_eq!(time(NOW + 100, &[NOW, NOW]).now_ms(), NOW + 100, "it is right");
+        assert_eq!(time(NOW + 100, &[NOW, NOW]).now_ms(), NOW + 100, "the offset is small");
     }
 
     #[tokio::test(start_paused = true)]

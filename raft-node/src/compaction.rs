@@ -1,7 +1,7 @@
-//! Keeping the log within bounds: a snapshot of the state, then the log that it covers goes.
+//! Keeps the log bounded: takes a snapshot of the state, then purges entries that the snapshot covers.
 //!
-//! Never openraft's own timing (see docs/adr): a purge comes after a snapshot that is on disk, after the
-//! state is synced, and stays below what this node has applied.
+//! openraft's own schedule is never used (see docs/adr). A purge happens only after the snapshot is on disk and the
+//! state is synced, and it stays below the index that this node has applied.
 
 pub(crate) mod wanted;
 
@@ -23,27 +23,28 @@ use crate::snapshots::Snapshots;
 use crate::tasks::run_blocking;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Between two that nobody asked for: each costs a flush.
+/// The minimum time between a snapshot and the next one triggered by log size. Each snapshot costs a flush.
 const PAUSE_MIN: Duration = Duration::from_secs(5);
-/// What stays when room is needed or a snapshot was asked for: enough for a follower that is a moment
-/// behind.
+/// The log bytes to keep when the disk is nearly full or an operator asks for a snapshot. This is enough for a follower
+/// that is slightly behind.
 const KEEP_BYTES_MIN: u64 = 16 << 20;
-/// The newest entries stay in any case: a purge must stay below what the core is about to apply
-/// (openraft's issue 2116).
+/// The number of newest entries that are always kept. A purge must stay below the entries that the Raft core is about
+/// to apply (openraft issue 2116).
 const KEEP_ENTRIES_MIN: u64 = 64;
-/// A snapshot that the core has not taken over by then is looked for again at the next turn.
+/// How long to wait for the Raft core to adopt a snapshot. After a time-out, a later pass tries again.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How much of the log is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LogBounds {
-    /// Above it, or up to an eighth earlier, a snapshot is taken and the log cut to half of it.
+    /// The maximum size. At this size, or up to an eighth below it, a snapshot is taken and the log is cut to half of
+    /// this size.
     pub bytes_max: u64,
-    /// Entries older than this go.
+    /// Entries older than this are purged.
     pub age_max: Duration,
 }
 
-/// Runs for as long as the node does.
+/// Compacts the log whenever it exceeds its bounds or a snapshot is requested. Runs until the node stops.
 pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
     core: Arc<NodeCore<S>>,
     log: L,
@@ -52,7 +53,8 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
 ) {
     let mut last = None::<Instant>;
     let mut aged = Instant::now();
-    // Drawn when it matters: a die that nobody looks at would only shift all others of a simulation.
+    // The size threshold is drawn only when needed, because an unused random number would shift all later ones in a
+    // simulation.
     let mut too_much = None::<u64>;
     loop {
         tokio::select! {
@@ -62,14 +64,16 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
         let asked = core.compaction.asked.swap(false, Ordering::Relaxed);
         let room_needed = core.compaction.room_needed.swap(false, Ordering::Relaxed);
         let paused = last.is_some_and(|last| last.elapsed() < PAUSE_MIN);
-        // A receiver needs the log from its snapshot on, unless it takes for ever.
+        // The receiver of a snapshot needs the entries after it. So postpone compaction during a transfer, unless the
+        // log has grown to twice its limit.
         let far_too_long = log.index_to_keep_bytes(bounds.bytes_max.saturating_mul(2)).is_some();
         let sending = core.pool.transfers.sending() > 0 && !far_too_long;
         let too_long = !paused && !sending && log.index_to_keep_bytes(earliest(bounds.bytes_max)).is_some() && {
             let too_much = *too_much.get_or_insert_with(|| earlier(bounds.bytes_max, &mut Dice));
             log.index_to_keep_bytes(too_much).is_some()
         };
-        // By age not at each tick, or each second would make a snapshot for a second's worth of entries.
+        // Check the age only occasionally. Otherwise every second would bring a snapshot to purge one second of
+        // entries.
         let look_at_age = aged.elapsed() >= bounds.age_max / 8;
         let too_old = look_at_age && !sending && log.index_older_than(bounds.age_max).is_some();
         if look_at_age {
@@ -89,18 +93,18 @@ pub async fn keep_log_bounded<S: StateStore, L: LogStore>(
             log.index_older_than(bounds.age_max),
         );
         if room_needed {
-            // Before the snapshot, which would hold on to the files that this is to get rid of.
+            // Reclaim space before the snapshot, which would keep the obsolete files alive.
             let (state, log) = (core.state.clone(), log.clone());
             let reclaimed = run_blocking(move || {
                 log.reclaim();
                 state.reclaim()
             });
             if let Err(error) = reclaimed.await {
-                tracing::warn!(%error, "failed to give space back");
+                tracing::warn!(%error, "failed to reclaim disk space");
             }
         }
         if let Err(error) = compact(&core, &snapshots, by_bytes.max(by_age)).await {
-            tracing::warn!(%error, "no snapshot was taken: the log stays as it is");
+            tracing::warn!(%error, "failed to take a snapshot, so the log was not compacted");
         }
     }
 }
@@ -109,8 +113,8 @@ fn earliest(bytes_max: u64) -> u64 {
     bytes_max - bytes_max / 8
 }
 
-/// Up to an eighth less. The nodes of a cluster have the same log, so with one bound all of them would take a snapshot at the same
-/// moment: so they seldom do.
+/// Returns a random threshold up to an eighth below `bytes_max`. All nodes have the same log, so with the same
+/// threshold they would all take a snapshot at the same moment.
 fn earlier(bytes_max: u64, dice: &mut impl Rng) -> u64 {
     dice.random_range(earliest(bytes_max)..=bytes_max)
 }
@@ -121,7 +125,7 @@ async fn compact<S: StateStore>(
     purge_upto: Option<u64>,
 ) -> io::Result<()> {
     let began = Instant::now();
-    // It makes the state durable as well, which is what the purged entries were kept for.
+    // This also syncs the state, so recovery after a crash does not need the entries that are purged below.
     snapshots.prepare().await?;
     let applied = core.applied.borrow().index();
     let mut metrics = core.raft.metrics();

@@ -1,4 +1,4 @@
-//! What a node is told at its start, checked before anything is opened.
+//! A node's settings. They are checked at start, before anything is opened.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -14,51 +14,51 @@ use quorate_state_machine::{VERSION_MAX, VERSION_MIN};
 
 use crate::audit::Target;
 
-/// How often the leader is heard, in milliseconds.
+/// The default interval between the leader's heartbeats, in milliseconds.
 pub const HEARTBEAT_INTERVAL_MS: u64 = 50;
-/// The shortest time without a leader's word after which a node campaigns, in milliseconds.
+/// The default minimum time without a message from the leader before a node campaigns, in milliseconds.
 pub const ELECTION_TIMEOUT_MIN_MS: u64 = 300;
-/// The longest such time, which is also the leader's lease, in milliseconds.
+/// The default maximum election time-out, in milliseconds. It is also the length of the leader's lease.
 pub const ELECTION_TIMEOUT_MAX_MS: u64 = 600;
-/// Nodes that are farther apart are slow in ways that no timer helps.
+/// The largest supported round trip between nodes. Longer time-outs would not make a more distant cluster usable.
 pub const ROUND_TRIP_MS_MAX: u64 = 400;
-/// So many heartbeats may be lost before a node campaigns: one late packet must not end a term.
+/// The minimum election time-out, in heartbeat intervals. One late packet must not end a term.
 const HEARTBEATS_PER_ELECTION: u64 = 3;
-/// Beyond a minute a cluster would seem dead after each failure; such a number is a slip.
+/// The largest accepted election time-out. With more, the cluster would seem dead after each failure.
 const TIMEOUT_MS_MAX: u64 = 60_000;
-/// Entries of the log that are kept, in bytes: some minutes of full load, so that a node which was down
-/// for a moment catches up by entries, not by a snapshot.
+/// The default maximum size of the log, in bytes. It holds a few minutes of full load, so that a node that was down
+/// briefly catches up from the log instead of a snapshot.
 pub const LOG_BYTES_MAX: u64 = 512 << 20;
-/// A smaller log would be cut while followers still read it.
+/// The smallest accepted log limit. A smaller log would be purged while followers still read it.
 const LOG_BYTES_LEAST: u64 = 1 << 20;
-/// How old kept entries get, in seconds: a day.
+/// The default maximum age of log entries, in seconds: one day.
 pub const LOG_AGE_MAX_S: u64 = 24 * 3600;
-/// How long a follower of the journal may be away, in seconds: a week.
+/// The default retention of the journal, in seconds: one week. A reader of the journal may be away for this long.
 pub const JOURNAL_AGE_MAX_S: u64 = 7 * 24 * 3600;
-/// Some 2 GB of the journal, if each change is an entry of the log by itself.
+/// The default maximum number of changes in the journal. That is about 2 GB if each change has its own log entry.
 pub const JOURNAL_CHANGES_MAX: u64 = 100_000_000;
-/// Below so much free space, in bytes, writes are refused. It covers what is still written then: the log's
-/// and the state's buffers, and a snapshot.
+/// The default free disk space below which writes are refused, in bytes. It leaves space for what must still be written
+/// then: the buffers of log and state, and a snapshot.
 pub const DISK_FREE_MIN: u64 = 256 << 20;
-/// With a smaller one the filters and indexes alone would push each other out.
+/// The smallest accepted block cache. In a smaller one, the filters and indexes alone would evict each other.
 const BLOCK_CACHE_BYTES_LEAST: u64 = 8 << 20;
-/// No machine has more; such a number is a slip.
+/// The largest accepted block cache. A larger value is almost certainly a typo.
 const BLOCK_CACHE_BYTES_MAX: u64 = 1 << 40;
-/// How often the leader compares the states of all nodes, in seconds.
+/// The default interval at which the leader compares the states of all nodes, in seconds.
 pub const VERIFY_INTERVAL_S: u64 = 600;
-/// More requests a second than this, for one user, is no limit on any machine.
+/// The largest accepted rate limit per user, in requests per second. No machine could reach a higher one.
 const USER_RATE_MAX: u32 = 1_000_000;
 
-/// A node's settings. [`Config::check`] holds for every value that [`crate`]'s server is given.
+/// A node's settings. The server of this [`crate`] only gets values that have passed [`Config::check`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
-    /// This node's id, one of the initial cluster's.
+    /// This node's id. It must be in the initial cluster, unless the node joins later.
     pub id: u64,
-    /// Holds everything that the node keeps; made if it is missing.
+    /// The directory for all of the node's data. It is created if it is missing.
     pub data_dir: PathBuf,
-    /// Where clients are listened for.
+    /// The address to listen on for clients.
     pub client_addr: SocketAddr,
-    /// Where peers are listened for.
+    /// The address to listen on for peers.
     pub peer_addr: SocketAddr,
     /// How clients reach this node: `http://host:port` or `https://host:port`.
     pub advertise_client_url: String,
@@ -66,68 +66,67 @@ pub struct Config {
     pub advertise_peer_addr: String,
     /// The voters of the first start, the same on each of them; empty on a node that joins later.
     pub initial_cluster: Vec<InitialMember>,
-    /// Client URLs of a cluster that this node is to be added to.
+    /// Client URLs of the cluster that this node should join.
     pub join: Vec<String>,
-    /// Above it, or up to an eighth earlier, a snapshot is taken and the log is cut.
+    /// The maximum log size. At this size, or up to an eighth below it, a snapshot is taken and the log is cut.
     pub log_bytes_max: u64,
     pub log_age_max_s: u64,
-    /// How long the journal names what has happened, in seconds of the replicated clock.
+    /// How long the journal keeps changes, in seconds of the replicated clock.
     pub journal_age_max_s: u64,
-    /// And how many changes of it are kept at most.
+    /// The maximum number of changes in the journal.
     pub journal_changes_max: u64,
-    /// The low-water mark of free disk space.
+    /// The free disk space below which writes are refused, in bytes.
     pub disk_free_min: u64,
-    /// Uncompressed blocks of the state's tables that are kept in memory.
+    /// The size of the cache for uncompressed blocks of the state's tables.
     pub block_cache_bytes: u64,
-    /// 0: never.
+    /// The interval between comparisons of all nodes' states, or 0 for never.
     pub verify_interval_s: u64,
-    /// Requests a second that a user may make on this node in the long run; 0: as many as he likes, which is
-    /// the rule as long as nobody proves who he is.
+    /// The sustained number of requests per second that a user may make on this node. 0 means no limit, which is usual
+    /// while users are not authenticated.
     pub user_rate_limit: u32,
-    /// And at once; 0: as many as in a second.
+    /// The number of requests that a user may make in a burst. 0 means the same as `user_rate_limit`.
     pub user_rate_burst: u32,
     /// The largest upload, in bytes.
     pub file_bytes_max: u64,
-    /// Bytes of all files of one user; 0: no limit.
+    /// The maximum total size of one user's files, in bytes, or 0 for no limit.
     pub file_quota: u64,
     /// Whether the node keeps a search index.
     pub search: bool,
-    /// The highest cluster version that this node admits to support: lower than the build's for tests that
-    /// play an older build.
+    /// The highest cluster version that this node claims to support. Tests lower it to simulate an older build.
     pub cluster_version_max: u32,
     pub heartbeat_interval_ms: u64,
     pub election_timeout_min_ms: u64,
     pub election_timeout_max_ms: u64,
-    /// Permits a client address beyond loopback while no accounts are enforced.
+    /// Whether to allow a non-loopback client address although accounts are not enforced.
     pub insecure_listen: bool,
     /// Whether accounts are enforced, root's token, and how long sessions last.
     pub accounts: Accounts,
     pub tls: Tls,
-    /// Where to write who does what.
+    /// The destination of the audit log, if any.
     pub audit: Option<Target>,
 }
 
 /// How connections are encrypted. By default they are not.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tls {
-    /// Those of clients.
+    /// The certificate and key for client connections.
     pub client: Option<KeyFiles>,
-    /// Those between nodes.
+    /// The certificates and key for connections between nodes.
     pub peer: Option<PeerFiles>,
-    /// Connections without TLS are served too, on both ports.
+    /// Whether both ports also accept connections without TLS.
     pub optional: bool,
-    /// Authorities (CAs) that this node trusts when it asks others at their client URLs, beside those of the machine.
+    /// Certificate authorities to trust, in addition to the system's, when calling the client URLs of other nodes.
     pub ca_file: Option<PathBuf>,
 }
 
-/// What a node shows to others, and by which authority's certificates it knows them.
+/// A node's own certificate and key, and the certificate authority that it verifies its peers against.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerFiles {
     pub own: KeyFiles,
     pub ca: PathBuf,
 }
 
-/// The three that belong together.
+/// The heartbeat interval and the election time-outs, which depend on each other.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timers {
     pub heartbeat_interval_ms: u64,
@@ -136,7 +135,8 @@ pub struct Timers {
 }
 
 impl Timers {
-    /// For nodes that are so far apart, there and back. A heartbeat that is not answered within the interval is lost.
+    /// Returns timers for nodes whose round trip takes `ms`. The heartbeat interval must exceed the round trip, because
+    /// a heartbeat that is not answered within the interval counts as lost.
     pub fn of_round_trip(ms: u64) -> Self {
         Self {
             heartbeat_interval_ms: ms.saturating_mul(3).max(HEARTBEAT_INTERVAL_MS),
@@ -156,7 +156,7 @@ pub struct InitialMember {
     pub client_url: String,
 }
 
-/// A setting that cannot be used, in words for the operator.
+/// An invalid setting, with a message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct InvalidConfig(pub String);
@@ -166,9 +166,9 @@ macro_rules! refuse {
 }
 
 impl Config {
-    /// Checks each setting and how they stand to each other:
-    /// `3 × heartbeat_interval_ms ≤ election_timeout_min_ms < election_timeout_max_ms`, so that two
-    /// lost heartbeats end no term, and candidates draw different timeouts.
+    /// Checks each setting and the relations between them. The timers must satisfy `3 × heartbeat_interval_ms ≤
+    /// election_timeout_min_ms < election_timeout_max_ms`, so that two lost heartbeats do not end a term and candidates
+    /// draw different time-outs.
     ///
     /// # Errors
     /// Names the first setting that is wrong.
@@ -181,7 +181,7 @@ impl Config {
         }
         if self.join.is_empty() && !self.initial_cluster.iter().any(|member| member.id == self.id) {
             refuse!(
-                "initial-cluster: it does not have this node's id, {}; a node that is added later needs --join",
+                "initial-cluster: the list lacks this node's id, {}; a node that is added later needs --join",
                 self.id
             );
         }
@@ -201,20 +201,20 @@ impl Config {
         ] {
             let unspecified = addr.parse::<SocketAddr>().is_ok_and(|addr| addr.ip().is_unspecified());
             if unspecified {
-                refuse!("{name}: nobody can reach {addr}; give the address under which others know this node");
+                refuse!("{name}: nobody can reach {addr}; give the address that others use to reach this node");
             }
         }
-        // The other nodes go by their own lists: an address that only this node knows helps nobody.
+        // The other nodes use their own lists, so they would never dial an address that only this node knows.
         for member in self.initial_cluster.iter().filter(|member| member.id == self.id) {
             if member.peer_addr != self.advertise_peer_addr {
                 refuse!(
-                    "advertise-peer-addr: it is not this node's address in initial-cluster, {}",
+                    "advertise-peer-addr: must match this node's address in initial-cluster, {}",
                     member.peer_addr
                 );
             }
             if member.client_url != self.advertise_client_url {
                 refuse!(
-                    "advertise-client-url: it is not this node's URL in initial-cluster, {}",
+                    "advertise-client-url: must match this node's URL in initial-cluster, {}",
                     member.client_url
                 );
             }
@@ -223,17 +223,17 @@ impl Config {
             refuse!("client-addr and peer-addr are the same, {}", self.client_addr);
         }
         if self.tls.optional && self.tls.client.is_none() && self.tls.peer.is_none() {
-            refuse!("tls-optional: there is no TLS without --tls-cert or --peer-tls-cert");
+            refuse!("tls-optional: requires --tls-cert or --peer-tls-cert");
         }
         let mut urls = self.initial_cluster.iter().map(|member| &member.client_url);
         if self.cluster_version_max < ENCRYPTED_URLS
             && (is_encrypted(&self.advertise_client_url) || urls.any(|url| is_encrypted(url)))
         {
-            refuse!("client URLs begin with https:// only from cluster version {ENCRYPTED_URLS} on");
+            refuse!("https:// client URLs are supported only from cluster version {ENCRYPTED_URLS} on");
         }
         if self.accounts.enforced && self.accounts.root_token.is_none() {
             refuse!(
-                "root-token-file: it is missing; where accounts are enforced nobody is the administrator without a token"
+                "root-token-file: required when accounts are enforced, because the administrator needs a token"
             );
         }
         if !(SESSION_TTL_MS_MIN..=SESSION_TTL_MS_MAX).contains(&self.accounts.session_ttl_ms) {
@@ -250,7 +250,7 @@ impl Config {
             );
         }
         if self.data_dir.as_os_str().is_empty() {
-            refuse!("data-dir: it is empty");
+            refuse!("data-dir: must not be empty");
         }
         if self.log_bytes_max < LOG_BYTES_LEAST {
             refuse!("log-bytes-max: {} is less than {LOG_BYTES_LEAST}", self.log_bytes_max);
@@ -262,13 +262,13 @@ impl Config {
             );
         }
         if self.log_age_max_s == 0 {
-            refuse!("log-age-max-s: it is zero");
+            refuse!("log-age-max-s: must not be zero");
         }
         if self.journal_age_max_s == 0 {
-            refuse!("journal-age-max-s: it is zero");
+            refuse!("journal-age-max-s: must not be zero");
         }
         if self.journal_changes_max == 0 {
-            refuse!("journal-changes-max: it is zero");
+            refuse!("journal-changes-max: must not be zero");
         }
         for (name, value) in [
             ("user-rate-limit", self.user_rate_limit),
@@ -279,10 +279,10 @@ impl Config {
             }
         }
         if self.file_bytes_max == 0 {
-            refuse!("file-bytes-max: it is zero");
+            refuse!("file-bytes-max: must not be zero");
         }
         if self.user_rate_burst > 0 && self.user_rate_limit == 0 {
-            refuse!("user-rate-burst: it means nothing without user-rate-limit");
+            refuse!("user-rate-burst: requires user-rate-limit");
         }
         let (heartbeat, min, max) = (
             self.heartbeat_interval_ms,
@@ -296,7 +296,7 @@ impl Config {
             );
         }
         if heartbeat == 0 {
-            refuse!("heartbeat-interval-ms: it is zero");
+            refuse!("heartbeat-interval-ms: must not be zero");
         }
         if max > TIMEOUT_MS_MAX {
             refuse!("election-timeout-max-ms: {max} is more than {TIMEOUT_MS_MAX}");
@@ -316,19 +316,19 @@ impl Config {
         self.client_addr.ip().to_canonical().is_loopback()
     }
 
-    /// What works and is still unwise, in words for the operator.
+    /// Returns warnings for the operator about settings that are valid but unwise.
     pub fn advice(&self) -> Vec<String> {
         let mut advice = Vec::new();
         let voters = self.initial_cluster.len();
         if voters > 0 && voters.is_multiple_of(2) {
             advice.push(format!(
-                "{voters} voters survive no more failures than {}: an odd number is better",
+                "{voters} voters survive no more failures than {} would: an odd number is better",
                 voters - 1
             ));
         }
         if voters > 7 {
             advice.push(format!(
-                "{voters} voters make every write wait for {}: 3 or 5 are usual",
+                "{voters} voters make every write wait for {} nodes: 3 or 5 voters are usual",
                 voters / 2 + 1
             ));
         }
@@ -341,14 +341,14 @@ impl Config {
         }
         if self.tls.client.is_some() && !self.tls.optional && !is_encrypted(&self.advertise_client_url) {
             advice.push(format!(
-                "this node takes only clients with TLS, and tells them that it is at {}: let its client URL begin with \
-                 https://, or give --tls-optional for the time of the change",
+                "this node accepts only TLS clients, but advertises the client URL {}: change the URL to \
+                 https://, or use --tls-optional until the switch to TLS is complete",
                 self.advertise_client_url
             ));
         }
         if self.tls.optional {
             advice.push(
-                "--tls-optional is on, so this node also speaks without TLS: leave it out as soon as \
+                "--tls-optional is on, so this node also allows connections without TLS: leave it out as soon as \
                  quorate_tls_plain_connections_total no longer grows on any node"
                     .to_owned(),
             );
@@ -385,7 +385,7 @@ pub fn parse_initial_cluster(text: &str) -> Result<Vec<InitialMember>, InvalidCo
 
 fn check_initial_cluster(members: &[InitialMember]) -> Result<(), InvalidConfig> {
     if members.is_empty() {
-        refuse!("initial-cluster: it is empty");
+        refuse!("initial-cluster: must not be empty");
     }
     let (mut ids, mut addresses) = (BTreeSet::new(), BTreeSet::new());
     for member in members {
@@ -401,12 +401,12 @@ fn check_initial_cluster(members: &[InitialMember]) -> Result<(), InvalidConfig>
         check_peer_addr(peer_addr).map_err(of_node)?;
         check_client_url(client_url).map_err(of_node)?;
         if !ids.insert(*id) {
-            refuse!("initial-cluster: id {id} stands there twice");
+            refuse!("initial-cluster: id {id} is listed twice");
         }
-        // Clients and peers have separate listeners, so even a node's own two differ.
+        // Clients and peers have separate listeners, so even the two addresses of one node must differ.
         let client_addr = authority(client_url).unwrap_or_default();
         if !addresses.insert(peer_addr.as_str()) || !addresses.insert(client_addr) {
-            refuse!("initial-cluster: node {id} has an address that stands there twice");
+            refuse!("initial-cluster: node {id} has an address that is listed twice");
         }
     }
     Ok(())
@@ -455,7 +455,7 @@ mod tests {
         }
     }
 
-    /// What `check` says about the usual configuration with one thing changed.
+    /// Returns the error of `check` for the default configuration with one change, or "fine".
     fn said(change: impl FnOnce(&mut Config)) -> String {
         let mut config = config();
         change(&mut config);
@@ -493,7 +493,7 @@ mod tests {
             ("1=a:1=ftp://a:2", "https://HOST:PORT"),
             ("1=a:1=https://a:1", "node 1 has an address"),
             ("1=a:1=http://a:2/x", "http://HOST:PORT"),
-            ("1=a:1=http://a:2,1=b:1=http://b:2", "id 1 stands there twice"),
+            ("1=a:1=http://a:2,1=b:1=http://b:2", "id 1 is listed twice"),
             ("1=a:1=http://a:2,2=a:1=http://b:2", "node 2 has an address"),
             ("1=a:1=http://a:2,2=b:1=http://a:2", "node 2 has an address"),
             ("1=a:1=http://a:1", "node 1 has an address"),
@@ -547,7 +547,7 @@ mod tests {
             (|c| c.election_timeout_max_ms = 300, "not below"),
             (|c| c.election_timeout_max_ms = 60_001, "more than"),
             (|c| c.initial_cluster.clear(), "empty"),
-            (|c| c.tls.optional = true, "no TLS without"),
+            (|c| c.tls.optional = true, "requires --tls-cert"),
             (
                 |c| {
                     c.initial_cluster[1].client_url = "https://127.0.0.1:7102".into();
@@ -590,7 +590,7 @@ mod tests {
         assert!(config.advice()[0].contains("TLS"));
 
         assert!(said(|c| c.accounts.enforced = true).contains("root-token-file"));
-        // A root token alone does not close the door.
+        // A root token alone does not enforce accounts.
         let open = said(|c| {
             beyond(c);
             c.accounts.enforced = false;

@@ -1,13 +1,13 @@
-//! File descriptors. Every connection takes one, and a node that cannot open a file of its log ends. So clients,
-//! notifications and hooks get only what is left of the process's limit after a reserve.
+//! Budgets the process's file descriptors. Every connection needs one, and a node exits if it cannot open a log file.
+//! So clients, notifications and hooks get only what remains of the limit after a reserve.
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use quorate_api::Limits;
 
-/// For the node itself: at most 256 peers' connections, 784 files of RocksDB, a snapshot on its way, look-ups of names,
-/// some hundred files of the search index, and sockets that are just being refused.
+/// Descriptors reserved for the node itself: up to 256 peer connections, 784 RocksDB files, a snapshot transfer, DNS
+/// look-ups, a few hundred files of the search index, and sockets that are being refused.
 const RESERVE: u64 = 1536;
-/// One user may have a quarter of the uploads and downloads, which must be at least one.
+/// The minimum limit for uploads and for downloads. One user may take a quarter of each, which must be at least one.
 const TRANSFERS_MIN: usize = 4;
 
 /// Raises the soft limit to the hard one. If the clients that `limits` admits would not fit, it lowers those limits and warns.
@@ -26,13 +26,14 @@ pub(crate) fn fit(limits: &mut Limits) {
     }
 }
 
-/// The limit of open files that these limits need. An upload or a download has a file open beside its connection. An
-/// outgoing connection has a second socket for a moment: while it tries IPv4 and IPv6, or replaces an idle connection.
+/// Returns the open-file limit that `limits` needs. An upload or a download needs a file in addition to its connection.
+/// An outgoing connection briefly has a second socket while it tries IPv4 and IPv6, or replaces an idle connection.
 pub(crate) fn wanted(limits: &Limits) -> u64 {
     (limits.connections_max + limits.uploads_max + limits.downloads_max + 2 * limits.outgoing_max()) as u64 + RESERVE
 }
 
-/// Lowers all limits of clients by one factor. The reserve is at most three quarters of `limit`.
+/// Scales all client limits down by the same factor to fit `limit`. The reserve takes at most three quarters of
+/// `limit`.
 fn shrink(limits: &mut Limits, limit: u64) {
     let (available, needed) = (limit - RESERVE.min(limit / 4 * 3), wanted(limits) - RESERVE);
     let scaled = |bound: usize| usize::try_from(bound as u64 * available / needed).unwrap_or(bound);
@@ -43,7 +44,7 @@ fn shrink(limits: &mut Limits, limit: u64) {
     limits.downloads_max = scaled(limits.downloads_max).max(TRANSFERS_MIN);
 }
 
-/// Raises the soft limit to the hard one, and warns if so many connections do not fit beside the reserve.
+/// Raises the soft limit to the hard one, and warns if `connections_max` and the reserve together exceed it.
 pub fn make_room(connections_max: usize) {
     let wanted = connections_max as u64 + RESERVE;
     if let Some(limit) = raise_or_warn().filter(|limit| *limit < wanted) {
@@ -55,10 +56,10 @@ pub fn make_room(connections_max: usize) {
     }
 }
 
-/// The soft limit, raised as far as it may be.
+/// Raises the soft limit to the hard one and returns it.
 ///
 /// # Errors
-/// If the system refuses; then it is what it was.
+/// Fails if the system refuses. The limit is then unchanged.
 pub fn raise() -> nix::Result<u64> {
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
     if soft < hard {
@@ -67,7 +68,7 @@ pub fn raise() -> nix::Result<u64> {
     Ok(hard)
 }
 
-/// The soft limit.
+/// Returns the soft limit.
 pub(crate) fn limit() -> Option<u64> {
     getrlimit(Resource::RLIMIT_NOFILE).ok().map(|(soft, _)| soft)
 }

@@ -1,8 +1,8 @@
-//! Disks that fill up, and disks that hang.
+//! Detects disks that fill up and disks that hang.
 //!
-//! A node whose disk is full can do nothing but end: it cannot even vote. So writes are refused before that,
-//! with room left for what still goes on: votes, deletions, snapshots, and the entries that are on their
-//! way. A disk that hangs is worse than one that fails: everything looks alive, and no write is answered.
+//! A node with a full disk cannot even vote, and has to exit. So writes are refused earlier, while there is still space
+//! for votes, deletions, snapshots and entries in flight. A disk that hangs is worse than one that fails, because the
+//! node seems alive but answers no writes.
 
 pub(crate) mod guard;
 
@@ -17,13 +17,14 @@ use tokio::time::Instant;
 pub use self::guard::DiskGuard;
 use crate::node::NodeCore;
 
-/// At the highest rate that a node writes (some 200 MB/s) this is 100 MB: less than the least mark.
+/// How often free space is checked. At its top rate of about 200 MB/s a node writes 100 MB in this time, which is less
+/// than the default low-water mark.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Writes come back when a quarter more than the mark is free, so that they do not flicker.
+/// Writes resume when free space reaches five quarters of the low-water mark. The margin prevents flapping.
 const ENOUGH_QUARTERS: u64 = 5;
 /// While the disk is nearly full, a snapshot is taken and deleted data is compacted this often.
 const MAKE_ROOM_EVERY: Duration = Duration::from_secs(5);
-/// How often the age of the oldest write on its way is looked at.
+/// How often the age of the oldest unsynced log write is checked.
 const WATCH_EVERY: Duration = Duration::from_millis(50);
 
 fn low(was_low: bool, free: u64, min: u64) -> bool {
@@ -36,10 +37,10 @@ fn low(was_low: bool, free: u64, min: u64) -> bool {
 }
 
 pub type FreeBytes = Arc<dyn Fn() -> io::Result<u64> + Send + Sync>;
-/// How long the oldest write of the log has been on its way.
+/// A function that returns the age of the oldest unsynced log write, if there is one.
 pub type OldestUnsynced = Arc<dyn Fn() -> Option<Duration> + Send + Sync>;
 
-/// Keeps the guard at what this node's disk says. `min` is the low-water mark in bytes.
+/// Keeps the disk guard up to date with this node's free space. `min` is the low-water mark in bytes.
 pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: FreeBytes, min: u64) {
     let mut ticks = tokio::time::interval(LOOK_EVERY);
     let mut made_room = None::<Instant>;
@@ -55,25 +56,26 @@ pub async fn watch_space<S: StateStore>(core: Arc<NodeCore<S>>, free_bytes: Free
                     tracing::warn!(
                         free,
                         min,
-                        "the disk is nearly full: writes are refused until there is room again"
+                        "the disk is nearly full: writes are refused until more space is free"
                     );
                 }
-                // Again and again: what is deleted meanwhile gives its space back only then.
+                // Repeat this, because data deleted in the meantime frees its space only at the next compaction.
                 if is_low && made_room.is_none_or(|at| at.elapsed() >= MAKE_ROOM_EVERY) {
                     made_room = Some(Instant::now());
                     core.compaction.make_room();
                 }
                 if was_low && !is_low {
-                    tracing::info!(free, "there is room on the disk again");
+                    tracing::info!(free, "the disk has enough free space again");
                 }
             }
-            Err(error) => tracing::warn!(%error, "failed to ask how much of the disk is free"),
+            Err(error) => tracing::warn!(%error, "failed to read the free disk space"),
         }
     }
 }
 
-/// Notices a disk that hangs. A leader answers no write in that time, so it hands leadership over if a majority's disks work.
-/// If that fails, the process ends. Where the other disks stall too, no other node would do better, and the leader waits.
+/// Detects a hanging disk. A leader with such a disk answers no writes, so it hands leadership over if the disks of a
+/// majority work. If that fails, the process exits. If the other disks stall too, no other node would do better, so the
+/// leader waits.
 pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUnsynced, election_max: Duration) {
     let mut was_hanging = false;
     let mut behind_since = None::<Instant>;
@@ -83,7 +85,7 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
         ticks.tick().await;
         let hangs = oldest().is_some_and(|age| age > election_max);
         if hangs && !was_hanging {
-            tracing::warn!("the disk hangs: a write of the log has not come back within the election time-out");
+            tracing::warn!("the disk hangs: a log write has not finished within the election time-out");
         }
         was_hanging = hangs;
         if !(hangs && core.leads() && core.majority_of_followers_has_whole_log()) {
@@ -95,7 +97,8 @@ pub async fn watch_hangs<S: StateStore>(core: Arc<NodeCore<S>>, oldest: OldestUn
             (core.on_fatal)("the disk hangs, and nobody has taken leadership over".to_owned());
             return;
         }
-        // After a stall of a shared disk, the nodes do not finish their writes at the same moment.
+        // Wait before handing over: after a shared disk stalls, the nodes do not finish their writes at the same
+        // moment.
         if behind_for > election_max {
             core.hand_over().await;
         }

@@ -1,5 +1,4 @@
-//! What a node does all the time without being asked: each duty is a task. Without one of them the node is of no use, so
-//! a panic in it ends the process.
+//! Starts a node's background tasks. The node cannot work without them, so a panic in one of them ends the process.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +33,7 @@ use crate::verify::verify_now_and_then;
 use crate::waits::give_up_earlier_runs;
 use crate::whispers::tell_the_others;
 
-/// What they need beside the node itself.
+/// What the background tasks need in addition to the node itself.
 pub(crate) struct Duties<L, S> {
     pub(crate) own: InitialMember,
     pub(crate) log: L,
@@ -44,7 +43,7 @@ pub(crate) struct Duties<L, S> {
     pub(crate) oldest_unsynced: OldestUnsynced,
     pub(crate) on_cluster_id: OnClusterId,
     pub(crate) compared: VerifyMetrics,
-    /// None: the stores are in memory.
+    /// `None` if the stores are in memory.
     pub(crate) dir: Option<Arc<NodeDir>>,
 }
 
@@ -92,16 +91,16 @@ impl<L: LogStore, S: StateStore> Duties<L, S> {
             "watching the disk's space",
             watch_space(node(), self.free_bytes, config.disk_free_min),
         );
-        begin(core, "surveying the members", survey_members(node()));
-        begin(core, "sweeping what has expired", sweep_expired(node()));
+        begin(core, "polling the members", survey_members(node()));
+        begin(core, "cleaning up expired items", sweep_expired(node()));
         begin(
             core,
             "keeping the journal bounded",
             keep_journal_bounded(node(), journal_bounds),
         );
-        begin(core, "telling the others who is there", tell_the_others(node()));
-        begin(core, "giving up old backups", give_up_backups(node()));
-        begin(core, "forgetting what is to go", forget_what_is_to_go(node()));
+        begin(core, "sending gossip", tell_the_others(node()));
+        begin(core, "releasing old backups", give_up_backups(node()));
+        begin(core, "enforcing retention", forget_what_is_to_go(node()));
         begin(
             core,
             "watching for a disk that hangs",

@@ -1,5 +1,5 @@
-//! The leader's part in expiry: it proposes a tick when something is due. Whether something has expired does
-//! not depend on it; but those who wait for a lock, and the streams of a session, are to hear of it in time.
+//! Makes the leader propose a tick when something is due to expire. Expiry itself does not depend on ticks, but they
+//! notify the waiters of a lock and the streams of a session in time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,16 +15,17 @@ use crate::node::NodeCore;
 use crate::own_command::{OF_THE_NODE, own_command};
 use crate::state_machine::AppliedNow;
 
-/// A tick that no majority has confirmed by then is proposed anew: two of them do what one does.
+/// A tick that is not committed within this time is proposed again. A duplicate tick is harmless.
 const TICK_TIMEOUT: Duration = Duration::from_secs(5);
-/// After a tick that failed, for want of a majority or of a place in the queue.
+/// The delay after a tick that failed because there was no majority or the proposal queue was full.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
-/// A new leader goes on from the clock of the last write, so in a quiet store a failover would begin each ttl again. A tick
-/// therefore stores the clock after this part of the time until the next expiry, but not more often than once a second.
+/// A new leader continues from the clock of the last write, so in an idle store a failover would restart every ttl. To
+/// limit that, a tick stores the clock after 1/`CLOCK_STEPS` of the time until the next expiry, but at most once a
+/// second.
 const CLOCK_STEPS: u64 = 16;
 const CLOCK_STEP_MS_MIN: u64 = 1000;
 
-/// Ticks as long as this node leads.
+/// Proposes ticks whenever this node leads.
 pub async fn sweep_expired<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut next_expiry = core.next_expiry.clone();
     let mut leadership = core.raft.server_metrics();
@@ -45,7 +46,7 @@ pub async fn sweep_expired<S: StateStore>(core: Arc<NodeCore<S>>) {
     }
 }
 
-/// For ever, if there is nothing to wait for.
+/// Sleeps for `time`, or forever if it is `None`.
 async fn sleep_for(time: Option<Duration>) {
     match time {
         Some(time) => tokio::time::sleep(time).await,
@@ -54,8 +55,8 @@ async fn sleep_for(time: Option<Duration>) {
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// How long until something is due by the clock of this leadership; none if nothing is, or this node does
-    /// not lead. Asked when a leadership begins, it also makes the clock begin then.
+    /// Returns the time until the next tick is due, by this leader's clock. Returns `None` if nothing will expire or
+    /// this node does not lead. A call at the start of a leadership also starts that clock.
     fn until_next_expiry(&self, now: &AppliedNow) -> Option<Duration> {
         if !self.leads() || now.version < LOCKS_SESSIONS_EDITS {
             return None;
@@ -69,7 +70,7 @@ impl<S: StateStore> NodeCore<S> {
         Some(Duration::from_millis(next_ms.saturating_sub(clock_ms)))
     }
 
-    /// Whether it went through. What is left is due at once.
+    /// Proposes a tick and returns whether it was applied. Anything that it leaves over is due again immediately.
     async fn tick(&self) -> bool {
         let deadline = Instant::now() + TICK_TIMEOUT;
         match self
@@ -80,12 +81,12 @@ impl<S: StateStore> NodeCore<S> {
             Ok(outcome) => match outcome.response {
                 Ok(Response::Swept(Swept { .. })) => true,
                 other => {
-                    tracing::error!(?other, "a tick was answered otherwise than it must be");
+                    tracing::error!(?other, "a tick got an unexpected response");
                     false
                 }
             },
             Err(error) => {
-                tracing::debug!(?error, "a tick did not go through");
+                tracing::debug!(?error, "failed to commit a tick");
                 false
             }
         }

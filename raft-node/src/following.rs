@@ -1,4 +1,4 @@
-//! What the Raft core tells a node about itself: who its members are, who has left, and that it has ended.
+//! Reacts to events of the Raft core: membership changes, removed nodes, and the core stopping.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,7 +13,7 @@ use crate::start::OnClusterId;
 use crate::state_machine::Removed;
 use crate::types::StoredMembership;
 
-/// Keeps the peer book at the effective membership, and stores the cluster's id once it is known.
+/// Keeps the member list equal to the effective membership, and stores the cluster id once it is known.
 pub(crate) async fn follow_membership<S: StateStore>(core: Arc<NodeCore<S>>, on_cluster_id: OnClusterId) {
     let mut metrics = core.raft.server_metrics();
     let mut stored = core.book.cluster_id();
@@ -38,9 +38,9 @@ pub(crate) async fn follow_membership<S: StateStore>(core: Arc<NodeCore<S>>, on_
     }
 }
 
-/// Once a membership is committed: one that is only in memory may be gone after a crash, and a store
-/// that names a cluster but holds nothing of it would never be initialised. The id follows from the first
-/// membership; a node that has missed it was told by a peer.
+/// Stores the cluster id, but only once a membership is committed. A membership that is only in memory may be lost in a
+/// crash, and a store with a cluster id but no data would never be initialised. The id is derived from the first
+/// membership. A node that missed that entry has learned the id from a peer.
 fn learn_cluster_id<S: StateStore>(
     core: &NodeCore<S>,
     committed: &StoredMembership,
@@ -58,7 +58,7 @@ fn learn_cluster_id<S: StateStore>(
     Ok(Some(cluster_id))
 }
 
-/// Keeps the peer book at the nodes that have left. When this node is one of them, it ends.
+/// Records removed nodes in the member list. Stops this node if it is one of them.
 pub(crate) async fn follow_removals<S: StateStore>(core: Arc<NodeCore<S>>, mut removed: watch::Receiver<Removed>) {
     loop {
         let now = removed.borrow_and_update().clone();
@@ -72,19 +72,19 @@ pub(crate) async fn follow_removals<S: StateStore>(core: Arc<NodeCore<S>>, mut r
     }
 }
 
-/// The cluster refuses this node's id for good: the id was removed, or belongs to another data directory.
+/// The cluster permanently refuses this node's id, because the id was removed or belongs to another data directory.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct IdRefused(pub(crate) String);
 
 impl<S: StateStore> NodeCore<S> {
-    /// Ends the node, so that its error is [`IdRefused`].
+    /// Stops the node with an [`IdRefused`] error.
     pub(crate) fn end_for_refused_id(&self, reason: String) {
         self.is_id_refused.store(true, Ordering::Release);
         (self.on_fatal)(reason);
     }
 
-    /// The error of a node whose fatal hook was given this reason.
+    /// Returns the error that the node exits with after its fatal hook was called with `reason`.
     pub(crate) fn fatal_error(&self, reason: String) -> anyhow::Error {
         match self.is_id_refused.load(Ordering::Acquire) {
             true => IdRefused(reason).into(),
@@ -93,7 +93,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-/// What an operator reads when a node was removed from its cluster.
+/// Returns the error message for a node that was removed from its cluster.
 pub(crate) fn removed_message(id: u64, told_by: u64) -> String {
     let source = if told_by == id {
         "its log says so".to_owned()
@@ -106,15 +106,16 @@ pub(crate) fn removed_message(id: u64, told_by: u64) -> String {
     )
 }
 
-/// A Raft core that has failed leaves a process that answers nothing right: the process ends, and the
-/// scripts or the service manager start it anew.
+/// Ends the process when the Raft core fails, because the node can then answer nothing correctly. The scripts or the
+/// service manager restart it.
 pub(crate) async fn watch_core<S: StateStore>(core: Arc<NodeCore<S>>) {
-    // Its channels end with the core. Of the one that tells whether it runs, every move of the core is news.
+    // All metrics channels close when the core stops. Wait on this one, because the one with `running_state` changes at
+    // every step of the core.
     let mut server = core.raft.server_metrics();
     while server.changed().await.is_ok() {}
     let reason = match &core.raft.metrics().borrow_watched().running_state {
         Err(error) => format!("the Raft core has stopped: {error}"),
-        Ok(()) => "the Raft core has gone".to_owned(),
+        Ok(()) => "the Raft core has stopped unexpectedly".to_owned(),
     };
     if !core.stopping.is_cancelled() {
         (core.on_fatal)(reason);

@@ -1,6 +1,6 @@
-//! What the leader takes out of rooms by itself: messages that a room does not keep, and everything of one person that was
-//! asked to be redacted. Also files that nothing names any more. All of it is commands, so that all nodes do the same, and a
-//! new leader goes on.
+//! The leader's background deletion. It removes messages that exceed a room's retention, redacts a user's messages
+//! after a bulk request, and removes unreferenced files. Every step is a command, so all nodes do the same and a new
+//! leader can continue the work.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,20 +18,21 @@ use tokio::time::Instant;
 use crate::node::NodeCore;
 use crate::own_command::{OF_THE_NODE, own_command};
 
-/// How often it is looked whether there is something to redact: mostly one read.
+/// How often the leader checks for pending redactions. A check is usually one read.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// How often the rooms are looked through that do not keep all.
+/// How often the rooms with a retention limit are checked.
 const TRIM_EVERY: Duration = Duration::from_secs(20);
-/// Of these, so many at a time.
+/// The number of such rooms that are checked per read.
 const ROOMS_AT_ONCE: usize = 1000;
-/// Messages that are looked at before it is noted down how far it is.
+/// The number of messages that are scanned before the progress is saved.
 const MESSAGES_AT_ONCE: usize = 1000;
-/// Redactions on their way: enough to share entries of the log, few enough to leave room for others.
+/// The maximum number of redactions in flight: enough to share log entries, few enough to leave capacity for other
+/// writes.
 const REDACTIONS_AT_ONCE: usize = 64;
-/// What no majority has confirmed by then is tried again at the next look.
+/// A command that is not committed within this time is retried at the next check.
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Runs for as long as the node does.
+/// Runs redactions and retention whenever this node leads.
 pub(crate) async fn forget_what_is_to_go<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut trimmed = Instant::now();
     loop {
@@ -49,7 +50,7 @@ pub(crate) async fn forget_what_is_to_go<S: StateStore>(core: Arc<NodeCore<S>>) 
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Whether there may be more to do at once.
+    /// Redacts the next batch of messages. Returns whether more work may be ready.
     async fn redact_next(&self) -> bool {
         let look = || self.state.read(|view| next_task(view, SpaceId::MAIN, MESSAGES_AT_ONCE));
         let task = match aside_if(true, look) {
@@ -78,7 +79,7 @@ impl<S: StateStore> NodeCore<S> {
         if answers.iter().any(Option::is_none) {
             return false;
         }
-        // One that somebody else has redacted meanwhile is refused.
+        // Count only successes: the command is refused if the message was redacted in the meantime.
         let redacted = answers.iter().flatten().filter(|answer| answer.is_ok()).count() as u64;
         let advance = AdvanceRedactions {
             room,
@@ -124,14 +125,14 @@ impl<S: StateStore> NodeCore<S> {
         while let Some(Ok(Response::Swept(Swept { more: true }))) = self.do_itself(SweepFiles.into()).await {}
     }
 
-    /// None: no majority has confirmed it, or this node leads no more.
+    /// Proposes a command as this node. Returns `None` if no majority confirmed it, or this node has lost leadership.
     async fn do_itself(&self, command: Command) -> Option<Result<Response, quorate_state_machine::Rejection>> {
         let command = own_command(command, OF_THE_NODE).encode();
         let deadline = Instant::now() + TIMEOUT;
         match self.proposer.propose(command.into(), deadline).await {
             Ok(outcome) => Some(outcome.response),
             Err(error) => {
-                tracing::debug!(?error, "what is to go stays for now");
+                tracing::debug!(?error, "failed to commit a retention command; it is retried later");
                 None
             }
         }

@@ -1,11 +1,11 @@
-//! The first start of a cluster that begins with a state: a restored backup, or what was recovered from one node.
+//! Bootstraps a cluster from an existing state: a restored backup, or the data recovered from one node.
 //!
-//! The node that has the state waits until every other node of `--initial-cluster` answers with an empty store. Then it
-//! writes the first membership beside the state, as if a log that is purged by now had led there. All others get the
-//! state as a snapshot, like every node that needs more of the log than there is.
+//! The node with the state waits until every other node of `--initial-cluster` reports an empty store. Then it stores
+//! the first membership with the state, as if the log that produced both had been purged. The other nodes receive the
+//! state as a snapshot, like any node that needs purged entries.
 //!
-//! Until then its Raft core does not run. It answers its peers all the same, so that none of them begins a cluster
-//! without it, and so that two nodes with a state notice each other.
+//! Until then, the node's Raft core does not run. The node still answers handshakes, so that no peer bootstraps a
+//! cluster without it, and so that two nodes with a state detect each other.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,16 +32,16 @@ use crate::peers::{PeerBook, Pool};
 use crate::supervisor::Supervisor;
 use crate::types::{Member, Membership, StoredMembership, to_raft_log_id};
 
-/// Peers are asked again after this.
+/// The delay before peers are dialled again.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// How often the node says what it waits for.
+/// How often the node logs which peers it is waiting for.
 const SAY_AFTER: Duration = Duration::from_secs(5);
 
-/// 2020-01-01. A clock that shows less was never set.
+/// 2020-01-01. A clock that shows an earlier time was never set.
 const EARLIEST_US: u64 = 1_577_836_800_000_000;
 const DAY_US: u64 = 24 * 3600 * 1_000_000;
 
-/// Begins the new life of a stored state, which no node uses. It has no place in any log yet.
+/// Starts a new epoch in a stored state that no node is using. Afterwards the state has no applied log id.
 pub fn begin_new_life<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Result<()> {
     let revision = state.read_once(|view| query::standing(view, SpaceId::MAIN))?.revision;
     let mut life = NewLife::at(beyond(revision.0, begins_us));
@@ -51,9 +51,10 @@ pub fn begin_new_life<S: StateStore>(state: &S, begins_us: u64) -> anyhow::Resul
     Ok(state.sync()?)
 }
 
-/// Where the revisions and ids of a new life begin: normally at the time. If a clock was or is wrong, the time may not
-/// be beyond the state's revision. The old cluster has probably used the next revisions, so at least a day is skipped.
-/// The rest varies with the time, so that two restores of one backup still differ.
+/// Returns the number at which the revisions and ids of a new epoch start, which is normally the current time. If a
+/// clock was or is wrong, the time may not exceed the state's revision. The old cluster has probably used the next
+/// revisions, so at least a day is then skipped. The rest of the offset varies with the time, so that two restores of
+/// one backup still differ.
 fn beyond(revision: u64, now_us: u64) -> u64 {
     let used = revision.max(EARLIEST_US);
     match now_us > used {
@@ -62,15 +63,15 @@ fn beyond(revision: u64, now_us: u64) -> u64 {
     }
 }
 
-/// Who founds a cluster.
+/// The node that bootstraps a cluster from its state.
 pub struct Founder {
     pub store_id: u128,
     pub run: u128,
-    /// What the state was made of, in a few words.
+    /// A short description of where the state came from.
     pub from: String,
     pub transport: SharedTransport,
     pub metrics: PeerMetrics,
-    /// Hears which nodes are waited for.
+    /// The service manager, which is told which nodes are still missing.
     pub supervisor: Option<Arc<Supervisor>>,
 }
 
@@ -85,7 +86,7 @@ pub async fn found<L: LogStore, S: StateStore>(
     found_reporting_to(watch::Sender::default(), config, founder, listener, state, log).await
 }
 
-/// As [`found`]. `waits_for` gets the ids of the nodes that are missing.
+/// Like [`found`], but also sends the ids of the missing nodes to `waits_for`.
 pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
     waits_for: watch::Sender<Vec<u64>>,
     config: &Config,
@@ -110,7 +111,7 @@ pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
     }
     let book = Arc::new(PeerBook::new(config.id, store_id, &config.initial_cluster, None));
     let pool = Pool::new(book.clone(), transport, metrics);
-    tracing::info!(%from, "this node has the state with which a new cluster begins");
+    tracing::info!(%from, "this node has the initial state of a new cluster");
     let missing = waits_for.subscribe();
     let informed = async {
         match supervisor {
@@ -137,14 +138,14 @@ pub(crate) async fn found_reporting_to<L: LogStore, S: StateStore>(
         })
         .collect();
     let voters = members.keys().copied().collect();
-    let membership = Membership::new(vec![voters], members).context("the initial cluster")?;
+    let membership = Membership::new(vec![voters], members).context("the initial cluster is invalid")?;
     let cluster_id = cluster_id_from(&membership);
     write_first(config.id, membership, state, log).await?;
     tracing::info!(%cluster_id, members = ?stores.keys().collect::<Vec<_>>(), "a new cluster begins with this node's state");
     Ok(cluster_id)
 }
 
-/// As if this node had been elected, and had purged the entry that names the members.
+/// Writes state and log as if this node had been elected and had purged the first membership entry.
 async fn write_first<L: LogStore, S: StateStore>(
     id: u64,
     membership: Membership,
@@ -164,7 +165,7 @@ async fn write_first<L: LogStore, S: StateStore>(
         last: Some(first),
         membership: record.encode(),
     };
-    // The state first: a log that is purged beyond its state is refused.
+    // Write the state first, because a node refuses to start with a log that is purged beyond its state.
     state.write(Vec::new(), &applied)?;
     state.sync()?;
     let vote = Vote {
@@ -183,7 +184,8 @@ async fn write_first<L: LogStore, S: StateStore>(
     Ok(())
 }
 
-/// The store ids of all nodes, once all others are there and empty. Until then it tells who is waited for.
+/// Waits until all other nodes are reachable and empty, then returns the store ids of all nodes. Meanwhile it reports
+/// the missing nodes.
 async fn meet_all(
     pool: &Arc<Pool>,
     initial: &[InitialMember],
@@ -214,7 +216,7 @@ async fn meet_all(
             if !missing.is_empty() {
                 tracing::info!(
                     ?missing,
-                    "waiting for these nodes, which start with empty data directories"
+                    "waiting for these nodes to start with empty data directories"
                 );
             }
             said = Some(Instant::now());
@@ -224,10 +226,10 @@ async fn meet_all(
 }
 
 enum Met {
-    /// Its store's id.
+    /// The peer is empty and has this store id.
     Empty(u128),
     Nobody,
-    /// It has data of its own: why the cluster cannot begin.
+    /// The peer has data of its own, so the cluster cannot start. Holds the message for the operator.
     Occupied(String),
 }
 
@@ -258,19 +260,19 @@ async fn meet(pool: &Pool, member: &InitialMember) -> Met {
             ..
         }) => old(format!("it says: {reason}")),
         Err(error) => {
-            tracing::debug!(peer = id, %error, "a peer is not there yet");
+            tracing::debug!(peer = id, %error, "a peer is not reachable yet");
             Met::Nobody
         }
     }
 }
 
-/// Tells whoever dials that this node is there and not empty. Nothing else can be asked of it yet.
+/// Answers handshakes, reporting that this node is not empty. Serves no other requests.
 async fn answer_peers(listener: &mut BoxListener, pool: &Arc<Pool>, run: u128) -> std::convert::Infallible {
     loop {
         match listener.accept().await {
             Ok((link, _)) => {
                 let pool = pool.clone();
-                // Ends with the handshake, which has a time-out.
+                // The task ends with the handshake, which has a time-out.
                 tokio::spawn(async move {
                     if let Ok(Ok(opened)) = timeout(HANDSHAKE_TIMEOUT, pool.transport.receive(link)).await {
                         drop(welcome(opened, &pool.book, false, run).await);
@@ -314,7 +316,7 @@ mod tests {
         }
     }
 
-    /// Each start but the last one ends in a crash between the first membership and the end of the seed.
+    /// Every start except the last one crashes after writing the first membership and before leaving the seed state.
     #[tokio::test]
     async fn a_cluster_whose_beginning_was_interrupted_begins_again() {
         let tmp = tempfile::tempdir().unwrap();
@@ -348,7 +350,7 @@ mod tests {
         Arc::new(PeerBook::new(id, id.into(), members, cluster_id.map(str::to_owned)))
     }
 
-    /// Whoever was not started empty is named, and what to do about it.
+    /// The message names a node that did not start empty, and says what to do.
     #[tokio::test]
     async fn a_node_with_data_of_its_own_is_named() {
         for (cluster_id, said) in [

@@ -1,12 +1,14 @@
-//! Letting more work come together before it is begun, where a hundred pieces cost hardly more than one: commands in an
-//! entry, reads in a round of heartbeats.
+//! Lets work accumulate into a batch where a hundred items cost hardly more than one: commands in a log entry, and
+//! reads in a round of heartbeats.
 
-/// How often whoever gathers lets others run, while each time brings more.
+/// The maximum number of times that a task yields to let its batch grow.
 const YIELDS_MAX: u32 = 4;
 
-/// The runtime runs whoever was woken last first: whoever gathers would come right after the first of many requests that
-/// lie read in their sockets, and begin with that one alone. So he lets go of his thread first (`yield_now`): whatever can
-/// run runs, and what it brings goes along. No timer: where nobody else has work this takes microseconds.
+/// Decides how often a batching task yields before it starts a batch.
+///
+/// The runtime runs the most recently woken task first. So the batching task would run right after the first of many
+/// ready requests, and start a batch with only that one. To avoid this it calls `yield_now`, which lets the other ready
+/// tasks add their work. No timer is involved: on an idle node this takes microseconds.
 #[derive(Debug, Default)]
 pub struct Gathering {
     yields: u32,
@@ -14,7 +16,8 @@ pub struct Gathering {
 }
 
 impl Gathering {
-    /// After a yield, with so many waiting: whether another may bring more. `enough` is what fits.
+    /// Returns whether to yield again. Call it after each yield, with the number of `waiting` items and the batch's
+    /// capacity `enough`.
     pub fn goes_on(&mut self, waiting: usize, enough: usize) -> bool {
         let grew = waiting > self.seen;
         self.yields += 1;
@@ -29,13 +32,13 @@ mod tests {
 
     #[test]
     fn it_goes_on_while_more_come_and_not_for_ever() {
-        assert!(!Gathering::default().goes_on(0, 10), "nobody else has work");
+        assert!(!Gathering::default().goes_on(0, 10), "no other task has work");
         let mut gathering = Gathering::default();
         assert!(gathering.goes_on(3, 10));
-        assert!(!gathering.goes_on(3, 10), "no more came");
-        assert!(!Gathering::default().goes_on(10, 10), "no more fit");
+        assert!(!gathering.goes_on(3, 10), "the batch did not grow");
+        assert!(!Gathering::default().goes_on(10, 10), "the batch is full");
         let mut gathering = Gathering::default();
         let yields = (1..).take_while(|more| gathering.goes_on(*more, usize::MAX)).count();
-        assert_eq!(yields, 3, "they come without end");
+        assert_eq!(yields, 3, "yields are bounded even if work keeps arriving");
     }
 }

@@ -1,10 +1,11 @@
-//! Where memory comes from: jemalloc. Requests allocate and free on all threads, which the C library's allocator serves
-//! at some 15 % of a node's time, and it keeps what a crowd of clients took until somebody asks it to trim. jemalloc's
-//! own threads give freed pages back, after 10 s at the latest. Allocations of 1 MiB or more go back at once (`.cargo/config.toml`).
-//! Otherwise a flood of large bodies would leave some 150 MiB of freed pages in the process.
+//! Makes jemalloc the global allocator. Requests allocate and free on all threads. With the C library's allocator that
+//! takes about 15 % of a node's time, and memory from a peak of clients is kept until it is trimmed explicitly.
 //!
-//! RocksDB's C++ stays with the C library's: a `malloc` of our own for the whole process would be called before
-//! `main`, by whatever is preloaded (libfaketime hangs there), and RocksDB allocates in large pieces.
+//! jemalloc's background threads return freed pages within 10 s. Allocations of 1 MiB or more are returned immediately
+//! (`.cargo/config.toml`). Otherwise a flood of large bodies would leave about 150 MiB of freed pages in the process.
+//!
+//! RocksDB's C++ code still uses the C library's allocator. A process-wide `malloc` replacement would be called before
+//! `main` by preloaded libraries (libfaketime hangs there), and RocksDB allocates in large pieces anyway.
 
 use tikv_jemallocator::Jemalloc;
 

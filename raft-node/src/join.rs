@@ -1,7 +1,6 @@
-//! A node that is added to a cluster: asks it who its members are, and to be taken in.
+//! Joins an existing cluster: the node fetches the list of members and asks to be added.
 //!
-//! Nothing here is needed once the cluster has made this node a learner: from then on the log knows it,
-//! and the same flags at the next start do nothing.
+//! Once the node is a learner, it is recorded in the log. The same flags then have no effect at later starts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,12 +23,12 @@ use crate::start::OnClusterId;
 use crate::trust::trust;
 
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// Then the node logs why it waits, and asks again.
+/// The request time-out. After it, the node logs why it is waiting and asks again.
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 const SAY_AFTER: Duration = Duration::from_secs(5);
 
-/// `token`: root's, where the cluster enforces accounts. Returns when the cluster has taken this node in, or when there is nothing to do. An error means that
-/// this node must not run.
+/// Asks the cluster to add this node. Returns when the node is a member or there is nothing to do. An error means that
+/// this node must not run. `token` is the root token, which is needed if the cluster enforces accounts.
 pub async fn join<S: StateStore>(
     core: Arc<NodeCore<S>>,
     own: InitialMember,
@@ -44,9 +43,9 @@ pub async fn join<S: StateStore>(
 /// What a node asks the cluster for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Joining {
-    /// To be added, unless an operator has announced it as a replacement.
+    /// Add this node, or let it replace a member if an operator has requested that.
     Added,
-    /// To take the place of the member at its own address (see [`crate::self_replacement`]).
+    /// Let this node replace the member that has the same address (see [`crate::self_replacement`]).
     AtOwnAddress,
 }
 
@@ -77,7 +76,7 @@ pub(crate) async fn join_as<S: StateStore>(
         let detail = match ask(joining, &core, &asked, &own, &on_cluster_id).await? {
             Asked::Under(detail) => detail,
             Asked::Later(reason) => reason,
-            // That node may be waiting to join too.
+            // The node that answered may itself be waiting to join, so try the next endpoint.
             Asked::NoCluster => {
                 if joining == Joining::AtOwnAddress {
                     let answers = ask_each(&endpoints, token.clone(), tls).await?;
@@ -104,7 +103,7 @@ pub(crate) async fn join_as<S: StateStore>(
     }
 }
 
-/// For asking the cluster at these client URLs as root.
+/// Returns a client that calls the cluster at these URLs as root.
 pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Client> {
     let options = Options {
         token,
@@ -118,7 +117,7 @@ pub(crate) fn client(endpoints: &[String], token: Option<String>, tls: &Tls) -> 
 }
 
 enum Asked {
-    /// The cluster is about it.
+    /// The cluster is adding this node. Holds the progress text.
     Under(String),
     Later(String),
     /// The node that answered has an empty directory.
@@ -166,7 +165,7 @@ async fn ask<S: StateStore>(
         (Joining::AtOwnAddress, (voter, None)) => voter,
         (Joining::AtOwnAddress, (_, Some(learner))) => {
             return Ok(Asked::Later(match client.remove_node(learner).await {
-                Ok(()) => format!("node {learner} was removed, which had lost its data before it could vote"),
+                Ok(()) => format!("node {learner} was removed, because it lost its data before it became a voter"),
                 Err(error) => error.to_string(),
             }));
         }
@@ -179,17 +178,17 @@ async fn ask<S: StateStore>(
     };
     match client.add_node(&node).await {
         Ok(change) => Ok(Asked::Under(format!("{:?}: {}", change.step, change.detail))),
-        // An id that was removed stays removed.
+        // Retrying would not help: for example, a removed id stays removed.
         Err(error) if matches!(error.code(), Some("invalid" | "forbidden")) => {
-            let reason = format!("the cluster does not take this node in: {error}");
-            // The code of the answer does not say whether the id is the cause. A handshake does.
+            let reason = format!("the cluster refuses to add this node: {error}");
+            // The error code does not say whether the id is the cause, but a handshake does.
             match try_join_all(members.iter().map(|member| greet(core, member))).await {
                 Err(IdRefused(_)) => Err(IdRefused(reason).into()),
                 Ok(_) => bail!(reason),
             }
         }
         Err(error) if error.code() == Some("already_exists") => Ok(Asked::Later(format!(
-            "{error}; if this node is to take its place: quorate node replace"
+            "{error}; to replace that member with this node, run: quorate node replace"
         ))),
         Err(error) => Ok(Asked::Later(error.to_string())),
     }

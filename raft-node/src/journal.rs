@@ -1,5 +1,5 @@
-//! The leader's part in keeping the journal bounded (see `quorate_state_machine::journal`): it proposes what to forget.
-//! All nodes forget the same, because they do it when the command is applied, whatever their own settings say.
+//! Keeps the journal bounded (see `quorate_state_machine::journal`). The leader proposes how far to trim it. All nodes
+//! trim the same changes when they apply that command, regardless of their own settings.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,20 +12,20 @@ use tokio::time::Instant;
 use crate::node::NodeCore;
 use crate::own_command::{OF_THE_NODE, own_command};
 
-/// Looking costs some thirty reads.
+/// How often the journal's bounds are checked. A check costs about thirty reads.
 const LOOK_EVERY: Duration = Duration::from_secs(60);
-/// A proposal that no majority has confirmed by then is made again at the next look.
+/// A proposal that is not committed within this time is repeated at the next check.
 const TRIM_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How much of the journal is kept. Whoever follows it and falls further behind must begin anew.
+/// How much of the journal is kept. A reader that falls further behind must start over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct JournalBounds {
-    /// On the replicated clock.
+    /// The maximum age of a change, measured on the replicated clock.
     pub age_max: Duration,
     pub changes_max: u64,
 }
 
-/// Runs for as long as the node does.
+/// Trims the journal regularly whenever this node leads.
 pub async fn keep_journal_bounded<S: StateStore>(core: Arc<NodeCore<S>>, bounds: JournalBounds) {
     loop {
         tokio::time::sleep(LOOK_EVERY.min(bounds.age_max / 8)).await;

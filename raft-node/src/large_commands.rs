@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 
 /// A pause is this many times as long as the command before it took. Large commands thus get a third of the log's time.
 const PAUSE_FACTOR: u32 = 2;
-/// A command that waited in vain for a majority must not delay the next one for long.
+/// The longest pause. A command that timed out waiting for a majority must not delay the next one for long.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
@@ -28,7 +28,8 @@ impl LargeCommands {
         }
     }
 
-    /// Runs `propose` after the earlier large commands. None: it was not started, because half of its time has passed.
+    /// Runs `propose` after the earlier large commands. Returns `None` without running it if it cannot start within
+    /// half of the time left until `deadline`.
     pub(crate) async fn pace<T>(&self, deadline: Instant, propose: impl Future<Output = T>) -> Option<T> {
         let now = Instant::now();
         let latest_start = now + deadline.saturating_duration_since(now) / 2;
@@ -50,7 +51,8 @@ mod tests {
 
     use super::*;
 
-    /// When each of some commands starts, in ms. All arrive at once with 5 s of time, and each takes `takes_ms`.
+    /// Returns the start time of each command, in ms. All arrive at once with a 5 s deadline, and each takes
+    /// `takes_ms`.
     async fn starts(commands: usize, takes_ms: u64) -> Vec<Option<u128>> {
         let (large, arrival) = (LargeCommands::new(), Instant::now());
         let propose = || async {

@@ -1,4 +1,4 @@
-//! Who leads, how fresh that knowledge is, and handing leadership over.
+//! Tracks which node leads and whether it is alive, and hands leadership over.
 
 pub(crate) mod contact;
 
@@ -14,32 +14,32 @@ use crate::node::NodeCore;
 use crate::peers::admin::AdminRefusal;
 use crate::types::{Vote, to_stored_vote};
 
-/// The one who takes over has all entries after one round trip, then needs an election of another.
+/// The time-out for a hand-over. The new leader needs one round trip to catch up and another for its election.
 const TAKE_OVER_WITHIN: Duration = Duration::from_secs(2);
 
 impl<S: StateStore> NodeCore<S> {
-    /// Called for each heartbeat of a leader that a majority has lately answered.
+    /// Records contact with the leader. Called for each heartbeat from a leader that a majority has recently answered.
     pub fn heard_from_leader(&self, vote: &Vote) {
-        // A deposed leader's stragglers are no sign of the one that was elected after it.
+        // A late message from a deposed leader does not show that the current leader is alive.
         if vote.committed && *vote >= self.server.borrow_watched().vote {
             self.contact.heard();
         }
     }
 
-    /// The leader that openraft knows, however long ago it was heard from.
+    /// Returns the leader that openraft knows, however long ago its last message was.
     pub(crate) fn leader_hint(&self) -> Option<u64> {
         self.server.borrow_watched().current_leader
     }
 
-    /// For whom this node has voted last, or who leads.
+    /// Returns this node's last vote. A committed vote identifies the leader.
     pub(crate) fn vote(&self) -> log::Vote {
         to_stored_vote(self.server.borrow_watched().vote)
     }
 
-    /// The greatest term that this node knows.
+    /// Returns the highest term that this node knows.
     pub(crate) fn term(&self) -> u64 {
-        // In a function of its own, so that the borrow ends with it: a second borrow beside it, while the core
-        // waits to write, would block both for ever.
+        // This is a separate function so that the borrow ends here. A second borrow during this one would deadlock if
+        // the Raft core is waiting to write.
         self.server.borrow_watched().vote.leader_id.term
     }
 
@@ -47,7 +47,7 @@ impl<S: StateStore> NodeCore<S> {
         self.leader_hint() == Some(self.book.id)
     }
 
-    /// The leader, if it was heard from within its lease and is not known to be dead.
+    /// Returns the leader if its lease is still valid and it is not known to be dead.
     pub fn live_leader(&self) -> Option<u64> {
         let leader = self.leader_hint()?;
         if self.failover.is_lost(self.vote()) {
@@ -61,10 +61,10 @@ impl<S: StateStore> NodeCore<S> {
         live.then_some(leader)
     }
 
-    /// Whether this node, if it leads, was lately answered by a majority.
+    /// Returns whether a majority has recently answered this node as the leader.
     pub fn holds_lease(&self) -> bool {
         let membership = self.server.borrow_watched().membership_config.clone();
-        // Not through `voter_ids`, which builds a set: this is asked for each answer's headers.
+        // Avoid `voter_ids`, which builds a set: this runs for the headers of every response.
         let mut voters = membership.membership().get_joint_config().iter().flatten().peekable();
         if voters.peek().is_some() && voters.all(|voter| *voter == self.book.id) {
             // The only voter is its own majority.
@@ -74,7 +74,7 @@ impl<S: StateStore> NodeCore<S> {
         acked.is_some_and(|acked| acked.elapsed() <= self.contact.lease())
     }
 
-    /// Hands leadership over before this node goes down. Does nothing where it does not lead.
+    /// Hands leadership over, for example before shutdown. Does nothing if this node does not lead.
     pub async fn hand_over(&self) {
         match self.transfer_here(None).await {
             Ok(leader) => tracing::info!(leader, "leadership was handed over"),
@@ -84,7 +84,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Hands leadership to a voter (none: to the one whose log is furthest), and waits until it leads.
+    /// Hands leadership to the voter `to`, and waits until that voter leads. With `None`, it picks the responsive voter
+    /// with the longest log.
     pub(crate) async fn transfer_here(&self, to: Option<u64>) -> Result<u64, AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
@@ -114,7 +115,7 @@ impl<S: StateStore> NodeCore<S> {
                     return leader;
                 }
                 if leadership.changed().await.is_err() {
-                    // The core has stopped; the process is about to end.
+                    // The Raft core has stopped, so the process is about to exit.
                     std::future::pending::<()>().await;
                 }
             }
@@ -130,7 +131,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Whether the followers that have synced all of this leader's entries are a majority without the leader.
+    /// Returns whether the followers that have synced all of this leader's entries form a majority without the leader.
     pub(crate) fn majority_of_followers_has_whole_log(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -142,13 +143,13 @@ impl<S: StateStore> NodeCore<S> {
         configs.all(|voters| 2 * voters.iter().filter(|id| has_whole_log(id)).count() > voters.len())
     }
 
-    /// The voter to lead next: one that answers, with the longest log.
+    /// Returns the best next leader. It prefers voters that answered recently, then the longest log.
     fn furthest_voter(&self) -> Option<u64> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         let voters: Vec<u64> = metrics.membership_config.voter_ids().collect();
         let replication = metrics.replication.iter().flatten();
-        // One that fell silent may have the whole log and yet be dead.
+        // A voter that has stopped answering may have the whole log and still be dead.
         let heard = |id: &u64| {
             let answered = metrics
                 .heartbeat

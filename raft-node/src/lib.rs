@@ -1,11 +1,11 @@
 //! The replicated node: the only crate that knows openraft.
 //!
-//! It turns openraft, `quorate-storage` and the rules of `quorate-state-machine` into the
-//! [`Replica`](quorate_api::replica::Replica) that the HTTP API asks. It knows nothing of HTTP
-//! routes, and the rules of chat are not here either.
+//! It combines openraft, `quorate-storage` and the rules of `quorate-state-machine` into the
+//! [`Replica`](quorate_api::replica::Replica) that the HTTP API calls. It contains neither HTTP routes nor the rules of
+//! the chat.
 //!
-//! Start reading at [`serve`] (how a process comes up and goes down), then [`node`] (what happens
-//! to a write and to a read), [`proposer`] (where throughput comes from) and [`peers`].
+//! Start reading at [`serve`] (start and shutdown), then [`node`] (the path of a write and of a read), [`proposer`]
+//! (the batching that provides throughput) and [`peers`].
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -76,7 +76,8 @@ pub mod waits;
 pub mod watchers;
 pub mod whispers;
 
-/// Without this crate's feature there are no planted bugs anywhere below it: only then this is a constant.
+/// Checks that no dependency has planted bugs unless this crate's `testing` feature is on. `is_planted` is a `const fn`
+/// only when planted bugs are compiled out.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

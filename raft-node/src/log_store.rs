@@ -1,5 +1,5 @@
-//! storage's log as openraft wants it. No decision is taken here: what is durable when is decided by
-//! `quorate_storage::log`, and openraft is told no earlier.
+//! Adapts the storage crate's log to openraft. `quorate_storage::log` decides when data is durable, and openraft is
+//! never notified earlier.
 
 use std::fmt::Debug;
 use std::io;
@@ -15,14 +15,14 @@ use crate::membership::{to_entry, to_record};
 use crate::tasks::run_blocking;
 use crate::types::{Entry, LogId, TypeConfig, Vote, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 
-/// One append carries at most this much, so that a follower far behind is fed in pieces that fsync
-/// and travel within the append time-out.
+/// The maximum size of one append. A follower that is far behind gets pieces that can be sent and synced within the
+/// append time-out.
 const READ_BYTES_MAX: usize = 2 << 20;
 
-/// Makes durable what the entries up to this one, which are about to go, have become.
+/// A function that makes the state durable up to the given entry, before the entries up to there are purged.
 pub type SyncState = Arc<dyn Fn(log::LogId) -> io::Result<()> + Send + Sync>;
 
-/// That of this state: it is synced only if it may lack something of them after a crash.
+/// Returns the `SyncState` function for `state`. It syncs only if the state is not yet durable up to the entry.
 pub fn sync_upto<S: StateStore>(state: S) -> SyncState {
     Arc::new(move |upto| match state.durable() < Some(upto) {
         true => state.sync().map_err(io::Error::other),
@@ -50,7 +50,7 @@ impl<L: LogStore> RaftLog<L> {
 async fn wait(start: impl FnOnce(Done)) -> io::Result<()> {
     let (tx, rx) = oneshot::channel();
     start(Box::new(move |result| {
-        // The core may be gone already; then nobody asks.
+        // The send fails only if the Raft core has stopped, and then the result is not needed.
         let _ = tx.send(result);
     }));
     rx.await
@@ -72,7 +72,7 @@ impl<L: LogStore> RaftLogReader<TypeConfig> for RaftLog<L> {
             Bound::Excluded(index) => *index,
             Bound::Unbounded => u64::MAX,
         };
-        // In one read, so that a truncation cannot come between two pieces of two histories.
+        // Use a single read. A truncation between two reads could mix entries from two different histories.
         self.read(from, to, usize::MAX)
     }
 
@@ -126,15 +126,16 @@ impl<L: LogStore> RaftLogStorage<TypeConfig> for RaftLog<L> {
     }
 
     async fn truncate_after(&mut self, last_log_id: Option<LogId>) -> io::Result<()> {
-        // openraft takes it for durable, and may install a snapshot next: after a crash a state that ends where the
-        // truncated entries were would not fit the log.
+        // Wait until the truncation is durable. openraft assumes that it is, and may install a snapshot next. If a
+        // crash brought the truncated entries back, a state that ends among them would not match the log.
         let last = last_log_id.map(|id| id.index);
         wait(|done| self.log.truncate_after(last, done)).await
     }
 
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
-        // Whoever wants the purge, it never comes before the state is on disk: after a crash nothing else
-        // could make it again. Almost always nothing is left to sync (see `compaction`): openraft's core waits here.
+        // Always sync the state before a purge, whatever requested it: after a crash, the state could not be rebuilt
+        // without these entries. The Raft core waits here, but there is almost never anything left to sync (see
+        // `compaction`).
         let upto = to_stored_log_id(log_id);
         let sync_state = self.sync_state.clone();
         run_blocking(move || sync_state(upto)).await?;
@@ -143,7 +144,8 @@ impl<L: LogStore> RaftLogStorage<TypeConfig> for RaftLog<L> {
     }
 }
 
-/// For work whose failure ends the process through the log's own fatal hook.
+/// Returns a callback that ignores the result. It is for operations whose failure ends the process through the log's
+/// fatal hook.
 fn ignore() -> Done {
     Box::new(|_| {})
 }
@@ -170,7 +172,8 @@ mod tests {
         }
     }
 
-    /// A log of the entries 0 to 9, and a state that has applied them, durably up to entry 4.
+    /// Returns a log with the entries 0 to 9, and a state that has applied all of them but is durable only up to entry
+    /// 4.
     fn half_durable() -> (MemoryLog, MemoryState) {
         let (log, state) = (MemoryLog::new(), MemoryState::new());
         let record = |index| log::Record {

@@ -13,10 +13,10 @@ use crate::types::{
     Entry, EntryPayload, Member, Membership, Payload, StoredMembership, to_raft_log_id, to_stored_log_id,
 };
 
-/// Knows neither `replaces` nor removed nodes. What needs neither is still written like this, so that builds
-/// which know no more can read what a cluster of an old version has.
+/// The encoding without `replaces` and removed nodes. It is still written when neither is needed, so that older builds
+/// can read the data of a cluster at an old version.
 const VERSION_1: u8 = 1;
-/// Knows both. `replaces` is in no entry before the cluster's version permits it.
+/// The encoding with `replaces` and removed nodes. No entry uses `replaces` before the cluster version permits it.
 const VERSION_2: u8 = 2;
 
 #[derive(Debug, Encode, Decode)]
@@ -40,7 +40,7 @@ struct RecordV1 {
 
 #[derive(Debug, Encode, Decode)]
 struct MembershipV2 {
-    /// More than one while a change is under way (joint consensus, Raft paper section 6).
+    /// The sets of voters. There is more than one during a change (joint consensus, Raft paper section 6).
     configs: Vec<BTreeSet<u64>>,
     nodes: BTreeMap<u64, Member>,
 }
@@ -68,7 +68,7 @@ impl From<MembershipV1> for MembershipV2 {
 }
 
 impl MembershipV1 {
-    /// None: this version cannot say it all.
+    /// Returns `None` if version 1 cannot represent the membership.
     fn from_raft(membership: &Membership) -> Option<Self> {
         let member = |(id, member): (&u64, &Member)| {
             let Member {
@@ -107,17 +107,17 @@ impl MembershipV2 {
     }
 }
 
-/// What the log has made of the membership so far, as it is stored beside the applied state.
+/// The applied membership and the removed nodes, as stored with the applied state.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct MembershipRecord {
     pub stored: StoredMembership,
-    /// Nodes that were members once, with their store ids. An id is never used again: the one who had it
-    /// may come back, with votes that nobody remembers.
+    /// Former members, with their store ids. An id is never reused, because the old node may come back with votes that
+    /// no other node remembers.
     pub removed: BTreeMap<u64, u128>,
 }
 
 impl MembershipRecord {
-    /// The next membership of the log.
+    /// Applies the next membership in the log, and records the nodes that it removes.
     pub fn advance(&mut self, next: StoredMembership) {
         let stays = |id: &u64| next.membership().get_node(id).is_some();
         let gone = self.stored.membership().nodes().filter(|(id, _)| !stays(id));
@@ -140,7 +140,7 @@ impl MembershipRecord {
         codec::encode(Kind::MEMBERSHIP, VERSION_2, &value)
     }
 
-    /// Empty bytes are the record of a store that has applied none.
+    /// Decodes a record. Empty input means that the store has not applied any membership.
     pub fn decode(bytes: &[u8]) -> io::Result<Self> {
         if bytes.is_empty() {
             return Ok(Self::default());
@@ -166,8 +166,8 @@ fn is_version_1(bytes: &[u8]) -> bool {
     bytes.get(1) == Some(&VERSION_1)
 }
 
-/// A record's payload: nothing for a blank entry, else the packed commands or the membership, told
-/// apart by the kind byte that both start with.
+/// Encodes an entry's payload. A blank entry is empty. Any other payload holds packed commands or a membership, and its
+/// first byte says which.
 pub fn encode_payload(payload: &EntryPayload) -> Bytes {
     match payload {
         EntryPayload::Blank => Bytes::new(),
@@ -279,7 +279,7 @@ mod tests {
         assert_eq!(record.removed, BTreeMap::from([(1, 1), (4, 4)]));
     }
 
-    /// Golden bytes of entries: they go to nodes of other builds.
+    /// Golden bytes of entries, which are sent to nodes that run other builds.
     #[test]
     fn an_entry_is_of_version_1_until_it_says_who_replaces_whom() {
         let entry = |replaces| {

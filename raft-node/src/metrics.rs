@@ -1,4 +1,4 @@
-//! What this node shows at `/metrics`, in etcd's spirit. One `Metrics` a node, registered in the
+//! The metrics that a node exports at `/metrics`, modelled on etcd's. Each node has one `Metrics`, registered in the
 //! registry that the API serves.
 
 use std::time::Duration;
@@ -7,7 +7,7 @@ use prometheus::{
     Gauge, Histogram, HistogramOpts, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Opts, Registry,
 };
 
-/// From a tenth of a millisecond to some ten seconds, doubling.
+/// Returns buckets that double from 0.1 ms to about 6.5 s.
 fn seconds_buckets() -> Vec<f64> {
     prometheus::exponential_buckets(0.0001, 2.0, 17).expect("the arguments are valid")
 }
@@ -26,7 +26,7 @@ pub struct Metrics {
     pub peers: PeerMetrics,
     pub fsync: FsyncMetrics,
     pub disk_bytes: IntGaugeVec,
-    /// What is kept in memory to spare the disk.
+    /// The memory used by caches and memtables.
     pub kept_bytes: IntGaugeVec,
     pub disk_free_bytes: IntGauge,
     pub read_index_rounds: IntCounter,
@@ -59,7 +59,7 @@ pub struct ProposalMetrics {
     pub failed: IntCounterVec,
     pub pending: IntGauge,
     pub packed: Histogram,
-    /// Time between coming and being packed.
+    /// The time from a command's arrival until it is packed into an entry.
     pub queued: Histogram,
 }
 
@@ -83,7 +83,7 @@ pub struct FsyncMetrics {
     entries: IntCounter,
 }
 
-/// A gauge that is also shown under its old name, which ended in `_total` as only counters should.
+/// A gauge that is also exported under its old name. That name ends in `_total`, a suffix meant for counters.
 #[derive(Debug, Clone)]
 pub struct Renamed {
     now: IntGauge,
@@ -109,11 +109,11 @@ impl Metrics {
         let metrics = Self {
             has_leader: IntGauge::new(
                 "quorate_server_has_leader",
-                "1 if this node knows a leader it has lately heard from.",
+                "1 if this node has had recent contact with a leader.",
             )?,
             is_leader: IntGauge::new(
                 "quorate_server_is_leader",
-                "1 if this node leads and a majority has lately confirmed it.",
+                "1 if this node leads and a majority has recently confirmed it.",
             )?,
             leader_changes: IntCounter::new(
                 "quorate_server_leader_changes_total",
@@ -140,7 +140,7 @@ impl Metrics {
                 failed: IntCounterVec::new(
                     Opts::new(
                         "quorate_proposals_failed_total",
-                        "Commands that this node took and could not commit, by reason.",
+                        "Commands that this node accepted but failed to commit, by reason.",
                     ),
                     &["reason"],
                 )?,
@@ -202,15 +202,15 @@ impl Metrics {
                 )?,
                 entries: IntCounter::new(
                     "quorate_log_synced_entries_total",
-                    "Entries made durable; divided by the count of fsyncs, the size of a group commit.",
+                    "Log entries synced to disk. Divide by the number of fsyncs for the mean group commit size.",
                 )?,
             },
             disk_bytes: IntGaugeVec::new(
-                Opts::new("quorate_disk_bytes", "Bytes on disk, by what they are for."),
+                Opts::new("quorate_disk_bytes", "Bytes on disk, by purpose."),
                 &["of"],
             )?,
             kept_bytes: IntGaugeVec::new(
-                Opts::new("quorate_kept_bytes", "Bytes kept in memory, by what they are of."),
+                Opts::new("quorate_kept_bytes", "Bytes in caches and memtables, by kind."),
                 &["of"],
             )?,
             disk_free_bytes: IntGauge::new(
@@ -232,7 +232,7 @@ impl Metrics {
             )?,
             audit_stalled_seconds: IntGauge::new(
                 "quorate_audit_stalled_seconds",
-                "How long the file or output of --audit has taken nothing that waits for it; 0 if it does.",
+                "Seconds that the current write to the --audit output has been blocked; 0 if none is.",
             )?,
             log_retained_bytes: IntGauge::new(
                 "quorate_log_retained_bytes",
@@ -256,7 +256,7 @@ impl Metrics {
                 differs: IntGaugeVec::new(
                     Opts::new(
                         "quorate_state_differs",
-                        "1 for a node whose state was not the one that most nodes had, when this node last compared.",
+                        "1 for a node whose state differed from that of most nodes in this node's last comparison.",
                     ),
                     &["node"],
                 )?,
@@ -265,21 +265,21 @@ impl Metrics {
                 won: IntCounterVec::new(
                     Opts::new(
                         "quorate_elections_won_total",
-                        "Elections that this node won, by what began them: a leader that was silent for the election \
-                         time-out, one that handed over, or one whose process was gone.",
+                        "Elections that this node won, by cause: the previous leader was silent for the election \
+                         time-out, it handed over, or its process was gone.",
                     ),
                     &["cause"],
                 )?,
                 lost: IntCounterVec::new(
                     Opts::new(
                         "quorate_leaders_lost_total",
-                        "Leaders whose process this node found to be gone, by what showed it.",
+                        "Leaders whose process this node found to be gone, by evidence (refused or restarted).",
                     ),
                     &["sign"],
                 )?,
             },
         };
-        // There from the start, or the first failure would be missed by a rate.
+        // Create each series at zero, because a Prometheus rate would otherwise miss the first failure.
         for reason in ["not_leader", "overloaded", "expired", "stopped", "unknown"] {
             metrics.proposals.failed.with_label_values(&[reason]).inc_by(0);
         }
@@ -386,7 +386,7 @@ impl PeerMetrics {
             .observe(took.as_secs_f64());
     }
 
-    /// Looked up once for a stream of appends, not for each.
+    /// Returns the in-flight gauges of a peer. Call it once per stream of appends, not per append.
     pub fn in_flight_to(&self, peer: u64) -> InFlight {
         let peer = peer.to_string();
         InFlight::new(
@@ -396,7 +396,7 @@ impl PeerMetrics {
     }
 }
 
-/// Appends to one peer in flight.
+/// Gauges of the appends in flight to one peer.
 #[derive(Debug, Clone)]
 pub struct InFlight {
     now: IntGauge,
@@ -404,7 +404,7 @@ pub struct InFlight {
 }
 
 impl InFlight {
-    /// How many now, and the most at once.
+    /// Wraps the gauges for the current number and for the highest number so far.
     pub fn new(now: IntGauge, max: IntGauge) -> Self {
         Self { now, max }
     }
@@ -419,10 +419,10 @@ impl InFlight {
 }
 
 impl VerifyMetrics {
-    /// One comparison of the leader, with what it found of each node.
+    /// Records one state comparison by the leader. `nodes` has each node's id and whether its state differs.
     pub fn observe(&self, nodes: impl Iterator<Item = (u64, bool)>) {
         self.compared.inc();
-        // Nodes that have left are not shown any more.
+        // Reset first, to drop the series of nodes that have left.
         self.differs.reset();
         for (node, differs) in nodes {
             self.differs
@@ -431,7 +431,7 @@ impl VerifyMetrics {
         }
     }
 
-    /// This node does not lead, so it knows nothing of the others.
+    /// Clears the results. Called when this node does not lead, and so has no current comparison.
     pub fn forget(&self) {
         self.differs.reset();
     }

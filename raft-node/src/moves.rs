@@ -1,5 +1,5 @@
-//! Members that are reached elsewhere now. Each says so itself, and the leader looks before it believes it. When so
-//! many have moved that no leader is left, only an operator can say where they are.
+//! Address changes of members. A member reports its new address itself, and the leader checks that address before it
+//! accepts it. If so many members move that no leader can be elected, an operator must supply the new addresses.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,12 +19,12 @@ use crate::peers::pool::DIAL_TIMEOUT;
 use crate::trust::trust;
 use crate::types::Member;
 
-/// Without a leader for so long, something is wrong that does not pass by itself.
+/// After this long without a leader, the problem is unlikely to resolve itself, so the node logs a warning.
 const LEADERLESS_MAX: Duration = Duration::from_secs(10);
 const SAY_AGAIN_AFTER: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Says whom this node cannot reach while it knows no leader, and what to do if they have moved.
+/// While there is no leader, logs which nodes are unreachable and what to do if their addresses have changed.
 pub async fn say_who_is_missing<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut led = Instant::now();
     let mut said = None::<Instant>;
@@ -77,14 +77,14 @@ impl<S: StateStore> NodeCore<S> {
         }
         let others = || standing.nodes.iter().filter(|(other, _)| **other != id);
         let at_new_address = async {
-            // A slip in a flag must not make a healthy node unreachable.
+            // Check the new address, so that a typo in a flag does not make a healthy node unreachable.
             match id != self.book.id || others().any(|(_, member)| member.peer_addr == moved.peer_addr) {
                 true => self.look_for(id, &moved.peer_addr).await,
                 false => Ok(Some(self.run.0)),
             }
         };
         let (new_run, old_run) = tokio::join!(at_new_address, self.look_for(id, &member.peer_addr));
-        // One process may answer at both addresses.
+        // Compare the run ids, because one process may answer at both addresses.
         if let (Some(new_run), Ok(Some(old_run))) = (new_run?, old_run)
             && new_run != old_run
         {
@@ -93,7 +93,7 @@ impl<S: StateStore> NodeCore<S> {
                 member.peer_addr
             )));
         }
-        // Nodes may have changed places: then the other one will say where it is.
+        // Two nodes may have swapped URLs. The other node will then report its new URL itself.
         if let Some((other, _)) = others().find(|(_, member)| member.client_url == moved.client_url) {
             let answers = self.who_is_at(&moved.client_url).await;
             if answers != Some(id) {
@@ -116,13 +116,14 @@ impl<S: StateStore> NodeCore<S> {
         match trust(&self.tls) {
             Ok(trust) => node_at_trusting(client_url, DIAL_TIMEOUT, &trust).await,
             Err(error) => {
-                tracing::warn!(client_url, %error, "failed to see who answers there");
+                tracing::warn!(client_url, %error, "failed to check which node answers at a client URL");
                 None
             }
         }
     }
 
-    /// Which run of the node's process answers at this address. None: its build does not say.
+    /// Returns the run id of the process that answers as node `id` at this address, or `None` if its build reports
+    /// none.
     async fn look_for(&self, id: u64, peer_addr: &str) -> Result<Option<u128>, AdminRefusal> {
         let found = Connection::dial(peer_addr.to_owned(), &self.pool, id, Purpose::Bootstrap, DIAL_TIMEOUT).await;
         found

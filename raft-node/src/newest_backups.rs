@@ -1,5 +1,6 @@
-//! Whether backups are still made. `quorate backup create` keeps the time of the newest whole one in each place among root's
-//! own data, and every node shows it. So somebody notices when they stop, also if the machine is gone that made them.
+//! Monitors whether backups are still being made. `quorate backup create` stores the time of each destination's newest
+//! complete backup in root's user data, and every node exports it as a metric. So an alert can fire when backups stop,
+//! even if the machine that made them is gone.
 
 use std::time::Instant;
 
@@ -10,26 +11,28 @@ use quorate_state_machine::{Ask, Caller, Fatal, GetData, ListData, Query, SpaceI
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// How the names of these values begin.
+/// The prefix of the user-data keys that hold these records.
 const KEYS: &str = "newest-backup-";
-/// A backup that is dated more than this after the node learnt of it was dated by a wrong clock.
+/// If a backup's time is more than this many seconds after the node first saw it, the time came from a wrong clock.
 const AHEAD_S_MAX: i64 = 300;
 
-/// The newest whole backup in a place that gets one so often.
+/// The newest complete backup at a destination, and the interval at which that destination should get backups.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Newest {
-    /// As the command was told it.
+    /// The destination, as it was given to the command.
     pub place: String,
     pub taken_at: String,
     pub every_s: u64,
 }
 
-/// Under which name the backups of a place are kept. Places have signs that names have not.
+/// Returns the user-data key for a destination. It is a hash, because a destination may contain characters that keys
+/// may not.
 pub fn key_of(place: &str) -> String {
     format!("{KEYS}{:032x}", xxh3_128(place.as_bytes()))
 }
 
-/// Of all places. Root may have written anything there: what is none of this is left out.
+/// Returns the newest backup of each destination. Root can write any value under these keys, so values that do not
+/// parse are skipped.
 pub fn newest_backups(view: &dyn View) -> Result<Vec<Newest>, Fatal> {
     let mut found = Vec::new();
     for key in ask(view, ListData)?.unwrap_or_default() {
@@ -43,7 +46,7 @@ pub fn newest_backups(view: &dyn View) -> Result<Vec<Newest>, Fatal> {
     Ok(found)
 }
 
-/// As root. None: it is refused.
+/// Runs a query as root. Returns `None` if the query is refused.
 fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal> {
     let mut asked = Query {
         space: SpaceId::MAIN,
@@ -53,12 +56,12 @@ fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Option<Q::Answer>, Fatal>
     Ok(query(view, &mut asked)?.answer.ok())
 }
 
-/// What `/metrics` shows of them.
+/// The gauges that export the newest backups at `/metrics`.
 #[derive(Debug)]
 pub struct Shown {
     taken: IntGaugeVec,
     every: IntGaugeVec,
-    /// Each with the moment when this node first saw it.
+    /// The exported backups, each with the time when this node first saw it.
     now: Vec<(Newest, Instant)>,
 }
 
@@ -73,16 +76,16 @@ impl Shown {
             Ok::<_, prometheus::Error>(Self {
                 taken: gauge(
                     "quorate_backup_taken_timestamp_seconds",
-                    "When the newest whole backup in a place was taken, in seconds since 1970.",
+                    "When the newest complete backup at a destination was taken, in seconds since 1970.",
                 )?,
                 every: gauge(
                     "quorate_backup_every_seconds",
-                    "How often that place is to get a new backup.",
+                    "The intended interval between backups to a destination, in seconds.",
                 )?,
                 now: Vec::new(),
             })
         };
-        gauges().context("failed to set up the metrics of backups")
+        gauges().context("failed to set up the backup metrics")
     }
 
     pub fn set(&mut self, newest: Vec<Newest>) {
@@ -150,7 +153,7 @@ mod tests {
             every_s: 3600,
         };
         let began = Instant::now();
-        // At first this node's clock is the wrong one.
+        // At first the node's clock has the same error as the backup's time. Then the clock is corrected.
         for (wall_s, elapsed_s, expected_s) in [(900_001, 0, 900_000), (5_060, 60, 5_000), (95_000, 90_000, 5_000)] {
             let now = began + std::time::Duration::from_secs(elapsed_s);
             shown.set_at(vec![newest.clone()], Timestamp::from_second(wall_s).unwrap(), now);

@@ -1,8 +1,8 @@
-//! One node, as the API and its peers ask it: what happens to a write and to a read.
+//! The node as the API and its peers see it: the path of a write and of a read.
 //!
-//! A write goes to the local proposer if this node leads, else once to the leader. It is tried again
-//! only while it is certain that it was never proposed. A read waits until this node has applied what
-//! the asked level demands, then answers from one snapshot of the local state.
+//! A write goes to the local proposer if this node leads. Otherwise it is forwarded to the leader, at most one hop. It
+//! is retried only while it is certain that it was never proposed. A read waits until this node has applied what the
+//! requested level requires, and then reads one snapshot of the local state.
 
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
@@ -57,32 +57,32 @@ use crate::versions::Supported;
 use crate::watchers::Watchers;
 use crate::whispers::Whispers;
 
-/// While there is no leader, or it cannot be reached, a request looks again this often.
+/// The delay between a request's attempts while there is no leader or the leader is unreachable.
 const RETRY_AFTER: Duration = Duration::from_millis(10);
-/// Kept from a forwarded write's time for the way back, so that the leader's answer comes first.
+/// Subtracted from the time-out of a forwarded write, so that the leader's reply arrives before this node gives up.
 const FORWARD_MARGIN: Duration = Duration::from_millis(20);
-/// A leader that hands over answers what it has taken as soon as the next one has committed it; one that was replaced
-/// because it stands still does not.
+/// How long to wait for the old leader's reply after a leader change. A leader that handed over replies as soon as the
+/// new leader has committed the write. A leader that was replaced because it hangs does not reply.
 const OVERTAKEN_ANSWERS_WITHIN: Duration = Duration::from_millis(200);
-/// Why a node that has just been started may not answer.
+/// The reason that a node gives for refusing reads just after its start.
 pub(crate) const NOT_RECOVERED: &str =
-    "it was started a moment ago, and what it showed before may be newer than its state";
-/// One attempt of a node to be where its leader is.
+    "it has just started, and its state may be older than what it served before the restart";
+/// The time-out for one attempt to catch up with the leader.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
 
 pub struct NodeCore<S: StateStore> {
     pub book: Arc<PeerBook>,
     pub raft: Raft<S>,
-    /// Kept, because each request looks at it several times: to ask openraft for it anew is to count a receiver in and out.
+    /// Cached, because each request reads it several times, and each call to openraft would create and drop a receiver.
     pub server: ServerMetrics,
-    /// The same.
+    /// Cached for the same reason as `server`.
     pub data: DataMetrics,
     pub state: S,
     pub pool: Arc<Pool>,
     pub applied: watch::Receiver<AppliedNow>,
-    /// Where the log ended when this run of the process began.
+    /// The last log id when this process started.
     pub tail: Option<LogId>,
-    /// Changes less often than `applied`.
+    /// The time of the next expiry. It is separate from `applied` because it changes less often.
     pub next_expiry: watch::Receiver<Option<u64>>,
     pub watchers: Arc<Watchers>,
     pub proposer: Proposer,
@@ -92,38 +92,38 @@ pub struct NodeCore<S: StateStore> {
     pub failover: Failover,
     pub changes: Changes,
     pub hashes: StateHashes,
-    /// Set by a process that keeps an index, before it serves clients.
+    /// The search index, if this node keeps one. It is set before the node serves clients.
     pub search: OnceLock<Search>,
     pub whispers: Whispers,
     pub backups: Backups,
     pub(crate) files: OnceLock<Weak<Files<S>>>,
-    /// The time of day on which most nodes agree, for showing.
+    /// The wall-clock time on which most nodes agree. It is used for timestamps, not for expiry.
     pub wall: Wall,
     pub(crate) time: Arc<ClusterTime>,
     pub(crate) reports: Reports,
-    /// Held by the leader while it has all nodes compared.
+    /// Held by the leader while it compares the states of all nodes.
     pub verifying: tokio::sync::Mutex<()>,
     pub disk: DiskGuard,
     pub compaction: Compaction,
-    /// The cluster versions that this build can be part of.
+    /// The cluster versions that this build supports.
     pub versions: Supported,
     pub clock: Clock,
-    /// This run of the process.
+    /// The id of this run of the process.
     pub run: RunId,
-    /// Whom this node trusts at the client URLs of others.
+    /// The TLS settings, used here to verify other nodes at their client URLs.
     pub tls: Tls,
-    /// For snapshots that other nodes send.
+    /// The directory for snapshots from other nodes, and for the checkpoints of backups.
     pub incoming_dir: PathBuf,
-    /// Cancelled when the node begins to go down.
+    /// Cancelled when shutdown begins.
     pub stopping: CancellationToken,
-    /// The node ends because the cluster refuses its id.
+    /// Set when the node stops because the cluster refuses its id.
     pub(crate) is_id_refused: AtomicBool,
-    /// Ends the process: the state is damaged.
+    /// The hook that ends the process after a fatal error, such as a damaged state.
     pub on_fatal: quorate_storage::FatalHook,
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Neither log nor vote: this store has never been part of a cluster.
+    /// Returns whether this store has neither log entries nor a vote, and so has never been part of a cluster.
     pub fn is_empty(&self) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -137,7 +137,7 @@ impl<S: StateStore> NodeCore<S> {
             .await
     }
 
-    /// `is_over`: this node takes no more such commands.
+    /// Writes a command, retrying until the deadline. Fails with `ShuttingDown` once `is_over` returns true.
     async fn write_until(
         &self,
         command: Bytes,
@@ -162,7 +162,7 @@ impl<S: StateStore> NodeCore<S> {
                         .await
                         .map_err(|error| self.explain(error))
                 }
-                // Nobody is sent to a leader that has fallen silent.
+                // Never redirect a client to a leader that has gone silent.
                 Some(leader) if options.redirect => {
                     match self
                         .book
@@ -184,7 +184,7 @@ impl<S: StateStore> NodeCore<S> {
             let pause = async {
                 tokio::select! {
                     changed = leadership.changed() => if changed.is_err() {
-                        // The core has stopped; the process is about to end.
+                        // The Raft core has stopped, so the process is about to exit.
                         std::future::pending::<()>().await;
                     },
                     () = tokio::time::sleep(RETRY_AFTER) => {}
@@ -199,7 +199,7 @@ impl<S: StateStore> NodeCore<S> {
     fn explain(&self, error: ProposeError) -> Attempt {
         Attempt::Final(match error {
             ProposeError::NotLeader => return Attempt::Again,
-            ProposeError::Overloaded => ReplicaError::Overloaded("too many writes wait at the leader".to_owned()),
+            ProposeError::Overloaded => ReplicaError::Overloaded("too many writes are queued at the leader".to_owned()),
             ProposeError::Expired => ReplicaError::NoLeader,
             ProposeError::Stopped => ReplicaError::ShuttingDown,
             ProposeError::Unknown(reason) => ReplicaError::CommitUnknown(reason),
@@ -209,7 +209,7 @@ impl<S: StateStore> NodeCore<S> {
     async fn forward(&self, leader: u64, command: Bytes, deadline: Instant) -> Result<Outcome, Attempt> {
         let within = deadline.saturating_duration_since(Instant::now());
         if within <= FORWARD_MARGIN {
-            // No time is left for an answer. What is not sent has a known outcome.
+            // There is no time left for a reply. Do not send the write, so that its outcome stays known.
             return Err(Attempt::Again);
         }
         let timeout_ms = u64::try_from(within.saturating_sub(FORWARD_MARGIN).as_millis()).unwrap_or(u64::MAX);
@@ -222,7 +222,7 @@ impl<S: StateStore> NodeCore<S> {
         let reply = tokio::select! {
             biased;
             reply = asked => reply,
-            () = self.overtaken(leader) => return unknown(format!("node {leader} was replaced while it was asked")),
+            () = self.overtaken(leader) => return unknown(format!("leader {leader} was replaced before it replied")),
         };
         match reply {
             Ok(Reply::Forward(Ok(outcome))) => match Outcome::decode(&outcome.0) {
@@ -230,7 +230,7 @@ impl<S: StateStore> NodeCore<S> {
                 Err(error) => unknown(error.to_string()),
             },
             Ok(Reply::Forward(Err(error))) => Err(match error {
-                // The hop guard: a node that does not lead says so and forwards no further.
+                // A node that does not lead refuses the write instead of forwarding it again, so retrying is safe.
                 ForwardError::NotLeader | ForwardError::ShuttingDown => Attempt::Again,
                 ForwardError::Expired => Attempt::Final(ReplicaError::NoLeader),
                 ForwardError::Overloaded(reason) => Attempt::Final(ReplicaError::Overloaded(reason)),
@@ -243,7 +243,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Returns when another node has led for a while: whoever still waits for the old leader should ask again.
+    /// Waits until a node other than `leader` has led for a short while. The caller should then stop waiting for
+    /// `leader`.
     async fn overtaken(&self, leader: u64) {
         let mut leadership = self.raft.server_metrics();
         loop {
@@ -252,13 +253,13 @@ impl<S: StateStore> NodeCore<S> {
                 return tokio::time::sleep(OVERTAKEN_ANSWERS_WITHIN).await;
             }
             if leadership.changed().await.is_err() {
-                // The core has stopped; the process is about to end.
+                // The Raft core has stopped, so the process is about to exit.
                 std::future::pending::<()>().await;
             }
         }
     }
 
-    /// A write that another node forwarded: proposed here or refused, never sent on.
+    /// Proposes or refuses a write that another node has forwarded. It is never forwarded again.
     pub async fn propose_forwarded(&self, command: Bytes, timeout_ms: u64) -> Result<Outcome, ForwardError> {
         if self.stopping.is_cancelled() {
             return Err(ForwardError::ShuttingDown);
@@ -269,7 +270,7 @@ impl<S: StateStore> NodeCore<S> {
         if self.disk.refuses(&command) {
             return Err(ForwardError::DiskFull);
         }
-        // The longest Request-Timeout-Ms of the contract.
+        // 60 s is the largest `Request-Timeout-Ms` that the API allows.
         let deadline = Instant::now() + Duration::from_millis(timeout_ms.min(60_000));
         self.proposer
             .propose(command, deadline)
@@ -285,7 +286,7 @@ impl<S: StateStore> NodeCore<S> {
 
     // ---- reads ----
 
-    /// On the leader: confirms by a round of heartbeats that it leads.
+    /// Confirms with a round of heartbeats that this node leads, and returns the log id that a read must wait for.
     pub async fn local_read_index(&self) -> Result<LogId, String> {
         if is_planted(Bug::ReadWithoutQuorum)
             && self.leads()
@@ -301,7 +302,7 @@ impl<S: StateStore> NodeCore<S> {
             .map_err(|error| error.to_string())?;
         let log_id = to_stored_log_id(*read.log_id());
         let since = Sent {
-            // A leader reads at an entry of its own.
+            // The read's log id always belongs to the leader's own term.
             term: log_id.term,
             at: began,
         };
@@ -315,7 +316,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// One round for all the reads that wait on this node.
+    /// Gets one read index from the leader, for all reads that are waiting on this node.
     pub async fn read_index_round(&self, within: Duration) -> Result<LogId, String> {
         match self.leader_hint() {
             None => Err("no leader is known".to_owned()),
@@ -340,7 +341,7 @@ impl<S: StateStore> NodeCore<S> {
             match tokio::time::timeout_at(deadline, self.reads.get()).await {
                 Ok(Ok(log_id)) => return Ok(log_id),
                 Ok(Err(ReadIndexError::Overloaded)) => {
-                    return Err(ReplicaError::Overloaded("too many reads wait on this node".to_owned()));
+                    return Err(ReplicaError::Overloaded("too many reads are queued on this node".to_owned()));
                 }
                 Ok(Err(ReadIndexError::NotConfirmed(reason))) => tracing::debug!(%reason, "a read index round failed"),
                 Err(_) => return Err(ReplicaError::NoLeader),
@@ -354,7 +355,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Waits until this node has applied all that was committed when it began.
+    /// Waits until this node has applied everything that was committed before the call.
     pub(crate) async fn catch_up(&self) -> Result<(), ReplicaError> {
         self.catch_up_by(Instant::now() + CATCH_UP_WITHIN).await
     }
@@ -364,9 +365,11 @@ impl<S: StateStore> NodeCore<S> {
         self.wait_applied(index, None, deadline).await
     }
 
-    /// Whether this node's state is again as new as any that it showed before it was started. What it had applied was
-    /// in its log, and committed, so each later leader has it too: the state is past all of that once it has applied
-    /// the log's old end, or an entry of a newer term.
+    /// Returns whether this node's state is at least as new as any state that it served before this start.
+    ///
+    /// Every entry that it had applied was in its log and committed, so every later leader has that entry too. The
+    /// state therefore includes all those entries once it has applied the old end of the log, or an entry of a newer
+    /// term.
     pub(crate) fn has_recovered(&self, now: &AppliedNow) -> bool {
         now.log_id >= self.tail
     }
@@ -388,12 +391,12 @@ impl<S: StateStore> NodeCore<S> {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ReplicaError::ShuttingDown),
             Err(_) => Err(ReplicaError::NotReady(
-                "it has not caught up with the state that was asked for".to_owned(),
+                "it has not caught up with the requested state".to_owned(),
             )),
         }
     }
 
-    /// Answers from a state that is as new as was asked for.
+    /// Waits until the state is as new as `options` requires, then answers the query from it.
     async fn read_state(&self, question: &mut dyn Question, options: ReadOptions) -> Result<(), ReplicaError> {
         let deadline = Instant::from_std(options.deadline);
         if let Some(min) = options.min_position
@@ -421,9 +424,9 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-/// What became of one attempt to write.
+/// The ways in which one attempt to write can fail.
 enum Attempt {
-    /// Certainly not proposed: look for the leader again.
+    /// The write was certainly not proposed. Find the leader and try again.
     Again,
     Final(ReplicaError),
 }
@@ -434,7 +437,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
             let encoded = envelope.encode();
             let needed = version::needed_by(&envelope, &encoded);
             self.await_version(needed, Instant::from_std(options.deadline)).await?;
-            // What has happened at this node is told also while it goes down.
+            // Audit notes are still written while the node shuts down.
             let is_note = matches!(envelope.command, Command::NoteAudit(_));
             let is_over = || self.stopping.is_cancelled() && !is_note;
             let outcome = self.write_until(encoded.into(), options, is_over).await?;
@@ -473,7 +476,7 @@ impl<S: StateStore> Replica for NodeCore<S> {
     }
 
     fn is_audited(&self) -> bool {
-        // A state that cannot be read ends the node at its next request.
+        // Ignore errors here: an unreadable state stops the node at its next request.
         let is_kept = self.state.read(|view| audit::is_kept(view, SpaceId::MAIN));
         is_kept.unwrap_or_default()
     }

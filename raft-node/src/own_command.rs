@@ -1,12 +1,13 @@
-//! Commands that no client has sent: the node's own doing, as the administrator.
+//! Commands that the node proposes itself, as the administrator, rather than for a client.
 
 pub(crate) use quorate_state_machine::audit::OF_THE_NODE;
 use quorate_state_machine::{Caller, Command, Conditions, Envelope, SpaceId};
 
-/// The request id of a raise of the cluster version.
+/// The request id of a cluster version upgrade.
 pub(crate) const CLUSTER_VERSION: &str = "cluster-version";
 
-/// `request_id` stands in the log and in the events of the command, so that one can tell whose doing it was.
+/// Wraps a command in an envelope from root. `request_id` appears in the log and in the command's events, and
+/// identifies where the command came from.
 pub(crate) fn own_command(command: Command, request_id: &str) -> Envelope {
     Envelope {
         space: SpaceId::MAIN,

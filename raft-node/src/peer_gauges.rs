@@ -17,7 +17,7 @@ impl PeerGauges {
     pub(crate) fn new(registry: &Registry) -> prometheus::Result<Self> {
         let refused = Opts::new(
             "quorate_peer_refused",
-            "1 if that node went back in time or holds writes that the cluster has lost. It must be replaced.",
+            "1 if the peer's data was rolled back, or has writes that the cluster lost. The peer must be replaced.",
         );
         let gauges = Self {
             refused: IntGaugeVec::new(refused, &["peer"])?,
@@ -27,7 +27,7 @@ impl PeerGauges {
             )?,
             unresolved: IntGauge::new(
                 "quorate_peer_names_unresolved",
-                "Names of peers whose last look-up failed.",
+                "Number of peer host names whose last look-up failed.",
             )?,
             peers: Vec::new(),
         };

@@ -1,6 +1,6 @@
-//! What a node remembers of its peers across a restart: what each has confirmed, which are refused, the last addresses
-//! of their names, and where the leader changed. The node can do without all of it, so a file that is lost or damaged costs
-//! only a warning.
+//! Stores what a node knows about its peers across restarts: the progress that each has confirmed, which peers are
+//! refused, the last addresses of their host names, and the log ids at leader changes. The node can work without these
+//! notes, so a lost or damaged file causes only a warning.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,12 +15,12 @@ use crate::peers::confirmed::Progress;
 use crate::peers::resolver;
 use crate::tasks::run_blocking;
 
-/// A crash loses the news of at most this time.
+/// How often the notes are stored. A crash loses the updates of at most this period.
 const STORE_EVERY: Duration = Duration::from_secs(5);
 
 type Notes = BTreeMap<String, String>;
 
-/// Must run before the node talks to any peer.
+/// Loads the stored notes. Must run before the node talks to any peer.
 pub(crate) fn restore<S: StateStore>(core: &NodeCore<S>, dir: &NodeDir) {
     let notes = dir.peer_notes().unwrap_or_else(|error| {
         tracing::warn!(%error, "failed to read the file PEERS; the node asks its peers instead");
@@ -62,12 +62,12 @@ pub(crate) async fn keep_stored<S: StateStore>(core: Arc<NodeCore<S>>, dir: Arc<
     }
 }
 
-/// For a node that stops.
+/// Stores the notes once, at shutdown.
 pub(crate) async fn store<S: StateStore>(core: &NodeCore<S>, dir: Arc<NodeDir>) {
     write(dir, notes(core)).await;
 }
 
-/// False if it failed.
+/// Writes the notes and returns whether that succeeded.
 async fn write(dir: Arc<NodeDir>, notes: Notes) -> bool {
     let written = run_blocking(move || dir.store_peer_notes(&notes)).await;
     written
@@ -93,7 +93,7 @@ fn notes<S: StateStore>(core: &NodeCore<S>) -> Notes {
     notes
 }
 
-/// `TERM-LEADER`, and then `-TERM-LEADER-INDEX` of the entry if there is one.
+/// Formats progress as `TERM-LEADER`, followed by the entry's `-TERM-LEADER-INDEX` if there is an entry.
 fn format_progress(Progress { term, leader, entry }: Progress) -> String {
     let entry = entry.map(|entry| format!("-{entry}"));
     format!("{term}-{leader}{}", entry.unwrap_or_default())
@@ -109,7 +109,7 @@ fn parse_progress(text: &str) -> Option<Progress> {
     Some(Progress { term, leader, entry })
 }
 
-/// `TERM-LEADER-INDEX`.
+/// Parses `TERM-LEADER-INDEX`.
 fn parse_log_id(text: &str) -> Option<LogId> {
     let numbers: Option<Vec<u64>> = text.split('-').map(|number| number.parse().ok()).collect();
     let [term, leader, index] = numbers?.try_into().ok()?;

@@ -1,4 +1,5 @@
-//! A record as a line of JSON. Names of fields and events are a promise to programs that read them.
+//! Formats an audit record as a line of JSON. Other programs depend on the field and event names, so do not change
+//! them.
 
 use jiff::Timestamp;
 use quorate_api::code_name;
@@ -7,10 +8,10 @@ use quorate_state_machine::{Position, UserId};
 
 use crate::clock::wall_ms;
 
-/// How each line begins.
+/// The prefix of every line.
 pub(super) const BEGINNING: &[u8] = b"{\"time\":\"";
 
-/// A line whose fields are written in the order in which they come.
+/// A JSON object whose fields are written in the order in which they are added.
 struct Line<'a> {
     out: &'a mut Vec<u8>,
     is_begun: bool,
@@ -26,13 +27,13 @@ impl Line<'_> {
     }
 }
 
-/// Adds a line to `out`, which has at least one field.
+/// Appends a line to `out`. `fill` must add at least one field.
 fn line(out: &mut Vec<u8>, fill: impl FnOnce(&mut Line<'_>)) {
     fill(&mut Line { out, is_begun: false });
     out.extend_from_slice(b"}\n");
 }
 
-/// The node begins to write after this position.
+/// Returns the `audit.start` line, which says that the node starts writing after `position`.
 pub(super) fn started(node: u64, position: Position) -> Vec<u8> {
     let mut out = Vec::new();
     line(&mut out, |line| {
@@ -44,7 +45,7 @@ pub(super) fn started(node: u64, position: Position) -> Vec<u8> {
     out
 }
 
-/// What happened behind `after`, up to `position`, was no longer kept: there may be lines missing.
+/// Appends an `audit.gap` line: the journal between `after` and `position` has expired, so lines may be missing.
 pub(super) fn gap(out: &mut Vec<u8>, node: u64, after: Position, position: Position) {
     line(out, |line| {
         line.put("time", time(wall_ms()));
@@ -129,7 +130,7 @@ fn particular(line: &mut Line<'_>, about: &About) {
     }
 }
 
-/// RFC 3339, UTC, milliseconds, as everywhere.
+/// Formats a time as RFC 3339, in UTC, with milliseconds.
 fn time(ms: u64) -> String {
     let time = i64::try_from(ms)
         .ok()
@@ -138,7 +139,7 @@ fn time(ms: u64) -> String {
     time.strftime("%Y-%m-%dT%H:%M:%S.%3fZ").to_string()
 }
 
-/// The position that a line says, if it is a whole one.
+/// Returns the position in a line, or `None` if it is not a complete audit line.
 pub(super) fn position_of(line: &[u8]) -> Option<Position> {
     #[derive(serde::Deserialize)]
     struct Said {

@@ -1,5 +1,5 @@
-//! Where the audit goes. Writing may hang or fail, so it has a thread of its own, which nothing waits for at the end of the
-//! process.
+//! The output of the audit log. Writing may hang or fail, so it runs on its own thread. The process does not wait for
+//! that thread when it exits.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -16,19 +16,19 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::line;
 
-/// After a write that failed.
+/// The delay after a failed write.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// No line is longer: its names, and the identity of another system, have bounds.
+/// An upper bound on the length of a line. It holds because names and external identities have length limits.
 const LINE_BYTES_MAX: u64 = 16 << 10;
 
-/// What `serve --audit` names.
+/// The destination given to `serve --audit`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Target {
     StandardOutput,
     File(PathBuf),
 }
 
-/// Since when the output takes nothing, though there is something to write.
+/// The time at which the current write to the output began, if one is in progress.
 #[derive(Debug, Clone, Default)]
 pub struct Stalled(Arc<Mutex<Option<Instant>>>);
 
@@ -44,7 +44,7 @@ impl Stalled {
 }
 
 pub struct Output {
-    /// One at a time.
+    /// The queue to the writer thread. It holds one job.
     jobs: mpsc::Sender<Job>,
     last: Option<Position>,
     stalled: Stalled,
@@ -54,12 +54,12 @@ struct Job {
     /// Whole lines.
     lines: Vec<u8>,
     sync: bool,
-    /// Dropped when it is done.
+    /// Dropped when the job is done.
     done: oneshot::Sender<()>,
 }
 
 impl Output {
-    /// Opens the file, which only one node may write to.
+    /// Opens the target. A file is locked, because only one node may write to it.
     pub fn open(target: &Target) -> anyhow::Result<Self> {
         let (mut sink, last) = match target {
             Target::StandardOutput => {
@@ -100,7 +100,7 @@ impl Output {
         Ok(Self { jobs, last, stalled })
     }
 
-    /// How far the file says that the audit is.
+    /// Returns the position in the last line that the file had when it was opened.
     pub(super) fn last(&self) -> Option<Position> {
         self.last
     }
@@ -109,28 +109,28 @@ impl Output {
         self.stalled.clone()
     }
 
-    /// Returns when all is written, which may take for ever.
+    /// Waits until all lines are written, which may take forever.
     pub(super) async fn write(&mut self, lines: Vec<u8>) {
         if !lines.is_empty() {
             self.run(lines, false).await;
         }
     }
 
-    /// Returns when all that was written survives a power cut.
+    /// Waits until everything written so far is synced to disk.
     pub(super) async fn sync(&mut self) {
         self.run(Vec::new(), true).await;
     }
 
     async fn run(&mut self, lines: Vec<u8>, sync: bool) {
         let (done, ended) = oneshot::channel();
-        // The thread lives as long as this.
+        // The send cannot fail: the thread lives as long as `self`.
         let _ = self.jobs.send(Job { lines, sync, done }).await;
         let _ = ended.await;
     }
 }
 
 struct Sink {
-    /// None: standard output.
+    /// `None` for standard output.
     path: Option<PathBuf>,
     file: File,
 }
@@ -151,8 +151,8 @@ impl Sink {
         })
     }
 
-    /// What the last line says. One that is not whole, from a crash, is taken away: it is written again. A file of something
-    /// else is refused, and stays as it is.
+    /// Returns the position in the file's last line. An incomplete line from a crash is removed, and will be written
+    /// again. A file that is not an audit log causes an error and is left unchanged.
     fn last(&mut self, path: &Path) -> anyhow::Result<Option<Position>> {
         let shown = path.display();
         let (start, end) = self.end().with_context(|| format!("audit: failed to read {shown}"))?;
@@ -165,17 +165,17 @@ impl Sink {
         let is_new =
             lines.trim_ascii().is_empty() && (torn.starts_with(line::BEGINNING) || line::BEGINNING.starts_with(torn));
         if last.is_none() && !is_new {
-            bail!("audit: {shown} holds something else than an audit: name another file, or move this one away");
+            bail!("audit: {shown} is not an audit log: choose another file, or move this one away");
         }
         if !torn.is_empty() && self.file.set_len(start + whole as u64).is_err() {
-            // A file that only grows: the rest stays, on a line of its own.
+            // The file is append-only, so the incomplete line stays. End it with a newline.
             let ended = self.file.write_all(b"\n");
             ended.with_context(|| format!("audit: failed to write to {shown}"))?;
         }
         Ok(last)
     }
 
-    /// The last bytes, and where they begin.
+    /// Returns an offset near the end of the file, and the bytes from there on.
     fn end(&mut self) -> io::Result<(u64, Vec<u8>)> {
         let start = self.file.metadata()?.len().saturating_sub(LINE_BYTES_MAX);
         let mut end = Vec::new();
@@ -184,7 +184,7 @@ impl Sink {
         Ok((start, end))
     }
 
-    /// Until all is written.
+    /// Retries until all lines are written.
     fn write(&mut self, lines: &[u8]) {
         let (mut written, mut has_failed) = (0, false);
         while written < lines.len() {
@@ -201,17 +201,17 @@ impl Sink {
                 Err(error) => error,
             };
             if !has_failed {
-                tracing::error!(%error, "the audit cannot be written; it goes on as soon as it can");
+                tracing::error!(%error, "failed to write the audit log; retrying");
             }
             has_failed = true;
             thread::sleep(RETRY_AFTER);
         }
         if has_failed {
-            tracing::info!("the audit is written again");
+            tracing::info!("writing the audit log has resumed");
         }
     }
 
-    /// Goes on with a new file after somebody has moved the old one away, as logrotate does.
+    /// Opens a new file if the old one was moved away, for example by logrotate.
     fn follow(&mut self) {
         let Some(path) = &self.path else { return };
         let is_same = |found: &std::fs::Metadata| {
@@ -221,9 +221,9 @@ impl Sink {
         if path.metadata().is_ok_and(|found| is_same(&found)) {
             return;
         }
-        // If that fails, the old file takes what comes.
+        // If the new file cannot be opened, keep writing to the old one.
         if let Ok(file) = open(path) {
-            // The next sync is of the new one.
+            // Sync the old file now, because later syncs cover only the new one.
             self.sync();
             let _ = file.try_lock();
             self.file = file;
@@ -231,16 +231,16 @@ impl Sink {
     }
 
     fn sync(&self) {
-        // Pipes and terminals cannot.
+        // Pipes and terminals cannot be synced.
         if self.path.is_some()
             && let Err(error) = self.file.sync_data()
         {
-            tracing::warn!(%error, "the audit's file may not survive a power cut");
+            tracing::warn!(%error, "failed to sync the audit file; a power cut may lose lines");
         }
     }
 }
 
-/// Its group may read it, for programs that collect logs, unless the process's mask says otherwise.
+/// Opens the file for appending. A new file is group-readable for log collectors, unless the umask forbids it.
 fn open(path: &Path) -> io::Result<File> {
     OpenOptions::new()
         .create(true)
@@ -268,7 +268,7 @@ mod tests {
         let mut output = Output::open(&target).unwrap();
         assert_eq!(output.last(), None);
         output.write([said(1), said(2)].concat()).await;
-        let error = Output::open(&target).err().expect("it is in use");
+        let error = Output::open(&target).err().expect("the file is in use");
         assert!(error.to_string().contains("another node"), "{error}");
 
         let old = dir.path().join("audit.jsonl.1");
@@ -286,12 +286,12 @@ mod tests {
         );
         drop(output);
 
-        // A crash in the middle of a line.
+        // Simulate a crash in the middle of a line.
         let mut torn = std::fs::read(&path).unwrap();
         let whole = torn.len();
         torn.extend_from_slice(&said(4)[..20]);
         std::fs::write(&path, torn).unwrap();
-        // The lock goes with the thread.
+        // The file lock is released only when the writer thread exits.
         let until = Instant::now() + Duration::from_secs(20);
         let output = loop {
             match Output::open(&target) {
@@ -310,11 +310,11 @@ mod tests {
         let path = dir.path().join("notes.txt");
         for text in ["a\nb", "not whole", "{\"time\":\"now\"}\n{\"time\":\"n", "{}"] {
             std::fs::write(&path, text).unwrap();
-            let error = Output::open(&Target::File(path.clone())).err().expect("it is no audit");
-            assert!(error.to_string().contains("something else"), "{error}");
+            let error = Output::open(&Target::File(path.clone())).err().expect("not an audit log");
+            assert!(error.to_string().contains("not an audit log"), "{error}");
             assert_eq!(std::fs::read_to_string(&path).unwrap(), text);
         }
-        // A crash in the middle of the first line.
+        // Simulate a crash in the middle of the first line.
         for length in [0, 3, 30] {
             let path = dir.path().join(format!("{length}.jsonl"));
             std::fs::write(&path, &said(1)[..length]).unwrap();

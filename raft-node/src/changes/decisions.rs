@@ -1,4 +1,4 @@
-//! Which changes leave the cluster a quorum.
+//! Checks that a membership change leaves the cluster with a quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +6,7 @@ use crate::peers::admin::AdminRefusal;
 use crate::quorum::has_quorum;
 use crate::types::{Member, StoredMembership};
 
-/// Voters and learners, as decisions need them.
+/// The voters and all nodes of a membership. Nodes that are not voters are learners.
 pub(crate) struct Standing {
     pub(super) voters: BTreeSet<u64>,
     pub(crate) nodes: BTreeMap<u64, Member>,
@@ -28,12 +28,13 @@ impl Standing {
     }
 }
 
-/// While a change of voters is under way, both the old and the new voters decide (Raft paper, section 6).
+/// Returns whether a change of voters is in progress. Both the old and the new voters then decide (Raft paper, section
+/// 6).
 pub(super) fn is_joint(membership: &StoredMembership) -> bool {
     membership.membership().get_joint_config().len() > 1
 }
 
-/// Refuses a change after which no living majority would be left.
+/// Refuses a change unless a majority of the voters is alive both before and after it. The added node counts as alive.
 pub(super) fn check_quorum_with(
     standing: &Standing,
     alive: &BTreeSet<u64>,
@@ -55,7 +56,7 @@ pub(super) fn check_quorum_with(
         .map(u64::to_string)
         .collect();
     Err(AdminRefusal::Conflict(format!(
-        "it would cost the cluster its quorum: of the voters that it would have, {} cannot be reached ({})",
+        "the change would leave the cluster without a quorum: {} of its voters would be unreachable ({})",
         silent.len(),
         silent.join(", ")
     )))
@@ -71,10 +72,10 @@ mod tests {
             |voters: &[u64], alive: &[u64]| has_quorum(&voters.iter().copied().collect(), |id| alive.contains(&id));
         assert!(quorum(&[1, 2, 3], &[1, 2]));
         assert!(!quorum(&[1, 2, 3], &[1]));
-        // From three to two while one of the two is silent.
+        // From three voters to two, of which one is unreachable.
         assert!(!quorum(&[1, 2], &[1]));
         assert!(quorum(&[1, 2], &[1, 2]));
-        // From three to four while one is silent.
+        // From three voters to four, of which one is unreachable.
         assert!(quorum(&[1, 2, 3, 4], &[1, 2, 4]));
         assert!(!quorum(&[1, 2, 3, 4], &[1, 4]));
     }

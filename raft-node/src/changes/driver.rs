@@ -1,4 +1,4 @@
-//! The leader takes a change from one step to the next.
+//! The leader's task that moves a membership change from one step to the next.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -21,10 +21,10 @@ use crate::peers::frame::{Reply, Request};
 use crate::peers::pool::DIAL_TIMEOUT;
 use crate::types::Member;
 
-/// A node that was announced and does not appear is given up after this: whoever announced it has
-/// gone, or has made a mistake in its address.
+/// How long the leader tries to reach a node that is being added. After that, the node was probably never started or
+/// its address is wrong.
 const CONTACT_WITHIN: Duration = Duration::from_secs(600);
-/// A learner that lacks no more entries than this has caught up: what is left takes it a moment.
+/// A learner counts as caught up if it lacks at most this many entries. Fetching them takes only a moment.
 const CAUGHT_UP_ENTRIES: u64 = 256;
 
 impl<S: StateStore> NodeCore<S> {
@@ -45,7 +45,7 @@ impl<S: StateStore> NodeCore<S> {
             return;
         }
         if is_joint(&effective) {
-            // A leader before this one began the change. The second half of it is decided.
+            // An earlier leader began this joint change. The joint entry already determines the final voters.
             tracing::info!("finishing a change of voters that an earlier leader began");
             let nothing = ChangeMembers::AddVoterIds(BTreeSet::new());
             if let Err(error) = self.commit_change(nothing).await {
@@ -77,7 +77,7 @@ impl<S: StateStore> NodeCore<S> {
             let last = metrics.last_log_index.unwrap_or(0);
             matched.is_some_and(|matched| matched + CAUGHT_UP_ENTRIES >= last)
         };
-        // If the new voter has all files, none of them has fewer copies afterwards.
+        // The new voter must have all files, so that no file has fewer copies after the change.
         if !caught_up || !self.have_all_files(&[id].into()).await {
             return;
         }
@@ -89,16 +89,16 @@ impl<S: StateStore> NodeCore<S> {
             tracing::warn!(
                 node = id,
                 ?error,
-                "a learner has caught up and cannot be made a voter now"
+                "a learner has caught up, but promoting it would risk the quorum"
             );
             return;
         }
         if replaces == Some(self.book.id) {
-            // The next leader makes the change that removes this one.
+            // This node is the one being replaced, so let the next leader make the change.
             if let Err(error) = self.transfer_here(None).await {
                 tracing::warn!(
                     ?error,
-                    "failed to hand leadership over to the one who is to remove this node"
+                    "failed to hand leadership over, which is needed to replace this node"
                 );
             }
             return;
@@ -111,7 +111,7 @@ impl<S: StateStore> NodeCore<S> {
         match self.commit_change(change_of_voters).await {
             Ok(()) => self
                 .changes
-                .end(change(id, replaces, ChangeStep::Done, "it is a voter".to_owned())),
+                .end(change(id, replaces, ChangeStep::Done, "the node is a voter".to_owned())),
             Err(error) => tracing::warn!(node = id, ?error, "failed to make a learner a voter"),
         }
     }
@@ -133,7 +133,7 @@ impl<S: StateStore> NodeCore<S> {
             Err(Contact::Later(reason) | Contact::Never(reason)) => Some((ChangeStep::Failed, reason)),
         };
         let mut shown = self.changes.shown();
-        // It may have been called off meanwhile.
+        // The change may have been cancelled in the meantime.
         if shown.pending.as_ref().is_none_or(|now| now.node != pending.node) {
             return;
         }
@@ -164,25 +164,26 @@ impl<S: StateStore> NodeCore<S> {
             .await
             .map_err(|error| Contact::Later(error.to_string()))?;
         let greeted = &connection.greeted;
-        // One that an earlier leader began to add has entries and a vote. They are of this cluster's log, so to keep
-        // them is as right as for any server (and to lose them would not be). It knows its cluster only if a member
-        // knew its store; ids that have left are refused before this.
+        // A node that an earlier leader began to add already has entries and a vote. They belong to this cluster's log,
+        // so keeping them is correct, as for any server, and losing them would not be. A node learns the cluster id
+        // only from a member that knows its store, or through `--join` while it is still empty. Removed ids are refused
+        // before this point.
         let is_of_this_cluster = greeted.cluster_id.is_some() && greeted.cluster_id == self.book.cluster_id();
         if !greeted.empty && !is_of_this_cluster {
             return Err(Contact::Never(
-                "its directory is not empty: a node is added with a new one".to_owned(),
+                "the node's data directory is not empty: start it with an empty one".to_owned(),
             ));
         }
         let members = self.book.members();
         if members.values().any(|member| member.store_id == greeted.store_id) {
-            return Err(Contact::Never("another member has this store".to_owned()));
+            return Err(Contact::Never("another member has the same store id".to_owned()));
         }
         let status = match connection.call(Request::Status, DIAL_TIMEOUT).await {
             Ok(Reply::Status(status)) => status,
             Ok(other) => return Err(Contact::Later(format!("unexpected reply {other:?}"))),
             Err(error) => return Err(Contact::Later(error.to_string())),
         };
-        // The version cannot rise meanwhile: the turn is this change's.
+        // The cluster version cannot rise in the meantime, because this change holds the membership lock.
         let supported = status.versions.check(self.applied.borrow().version);
         supported.map_err(|unsupported| Contact::Never(unsupported.of_node(id)))?;
         Ok(Member {
@@ -197,7 +198,7 @@ impl<S: StateStore> NodeCore<S> {
         let pending = self.changes.shown().pending.take();
         if let Some(pending) = pending {
             self.book.set_candidate(None);
-            let reason = "this node does not lead any more: ask again".to_owned();
+            let reason = "this node is no longer the leader: try again".to_owned();
             self.changes.end(pending.change(ChangeStep::Failed, reason));
         }
     }
@@ -208,8 +209,8 @@ enum Contact {
     Never(String),
 }
 
-/// Drives changes for as long as this node leads, and says where this node is reached if the log has it
-/// elsewhere.
+/// Drives membership changes while this node leads. Also reports this node's addresses to the leader if they differ
+/// from those in the log.
 pub async fn keep_membership<S: StateStore>(core: Arc<NodeCore<S>>, own: InitialMember) {
     let mut metrics = core.raft.server_metrics();
     let mut asked_to_move = None::<Instant>;

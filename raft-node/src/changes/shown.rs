@@ -1,4 +1,4 @@
-//! What is known of changes beside the log: the node that is not in it yet, and those that have ended.
+//! The state of membership changes that is not in the log: the pending node, the running removal, and finished changes.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard};
@@ -10,13 +10,13 @@ use super::decisions::Standing;
 use crate::config::InitialMember;
 use crate::peers::admin::{Change, ChangeKind, ChangeStep};
 
-/// Changes that have ended and are still shown.
+/// The number of finished changes that are kept for status reports.
 const SHOWN_MAX: usize = 16;
 #[derive(Default)]
 pub struct Changes {
-    /// Held by whoever changes the membership, over the whole change.
+    /// The membership lock. A task holds it for as long as it changes the membership.
     pub(super) turn: tokio::sync::Mutex<()>,
-    /// Held for a look only, never across an await.
+    /// The lock is held only briefly, never across an await.
     pub(super) shown: Mutex<Shown>,
     pub(super) wake: Notify,
 }
@@ -25,11 +25,11 @@ pub struct Changes {
 pub(super) struct Shown {
     pub(super) pending: Option<Pending>,
     pub(super) removing: Option<u64>,
-    /// Bounded by `SHOWN_MAX`, oldest first.
+    /// Finished changes, oldest first. At most `SHOWN_MAX` are kept.
     pub(super) ended: VecDeque<Change>,
 }
 
-/// A node that is not in the log yet.
+/// A node that is being added but is not in the log yet.
 #[derive(Clone)]
 pub(super) struct Pending {
     pub(super) node: InitialMember,
@@ -70,7 +70,7 @@ pub(super) fn removal(node: u64, step: ChangeStep, detail: &str) -> Change {
 }
 
 impl Changes {
-    /// Nobody changes the membership while this is held. None: somebody does just now.
+    /// Takes the membership lock, which blocks other changes. Returns `None` if another change holds it.
     pub(crate) fn try_turn(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
         self.turn.try_lock().ok()
     }
@@ -79,7 +79,8 @@ impl Changes {
         self.shown.lock().expect("no panic while the lock is held")
     }
 
-    /// One whose entry was committed after all, when nobody waited for it any more: the log has it now.
+    /// Clears the pending node if it is already a member, and returns whether it did. That happens when the node's
+    /// entry commits after the leader has stopped waiting for it.
     pub(super) fn forget_pending(&self, standing: &Standing) -> bool {
         let mut shown = self.shown();
         let forgotten = shown
@@ -98,7 +99,7 @@ impl Changes {
     }
 }
 
-/// Shows a removal for as long as somebody works at it, even one whose caller goes away.
+/// A guard that reports a removal as running. Dropping it ends the report, also if the request is cancelled.
 pub(super) struct Removing<'a>(&'a Changes);
 
 impl<'a> Removing<'a> {

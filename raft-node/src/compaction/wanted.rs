@@ -1,10 +1,10 @@
-//! Who wants a snapshot out of turn.
+//! Requests for a snapshot outside the regular schedule.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::sync::Notify;
 
-/// Who wants a snapshot out of turn.
+/// Flags that ask the compaction task for an immediate snapshot.
 #[derive(Debug, Default)]
 pub struct Compaction {
     pub(super) asked: AtomicBool,
@@ -13,13 +13,13 @@ pub struct Compaction {
 }
 
 impl Compaction {
-    /// An operator asks.
+    /// Requests a snapshot on behalf of an operator.
     pub fn ask(&self) {
         self.asked.store(true, Ordering::Relaxed);
         self.wake.notify_one();
     }
 
-    /// The disk is nearly full.
+    /// Requests a snapshot and the reclaiming of space, because the disk is nearly full.
     pub fn make_room(&self) {
         self.room_needed.store(true, Ordering::Relaxed);
         self.wake.notify_one();

@@ -1,4 +1,4 @@
-//! Whether writes are to be refused for want of space.
+//! Decides whether to refuse writes for lack of disk space.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -7,13 +7,13 @@ use quorate_state_machine::Envelope;
 
 use crate::peers::frame::Survey;
 
-/// Whether writes are to be refused for want of space.
+/// Tracks whether this node, or too many voters, are low on disk space.
 #[derive(Debug, Default)]
 pub struct DiskGuard {
     pub(super) own: AtomicBool,
-    /// Bytes free above the mark, when it was last looked.
+    /// The free bytes above the low-water mark at the last check.
     pub(super) spare: AtomicU64,
-    /// As the leader sees them: so many voters' disks are low that no majority could take more.
+    /// Set on the leader when the voters with enough disk space are not a majority.
     majority: AtomicBool,
 }
 
@@ -22,7 +22,7 @@ impl DiskGuard {
         self.own.load(Ordering::Relaxed)
     }
 
-    /// Whether so many bytes can be written and the mark is still kept.
+    /// Returns whether `bytes` can be written without falling below the low-water mark.
     pub fn has_room_for(&self, bytes: u64) -> bool {
         bytes <= self.spare.load(Ordering::Relaxed)
     }
@@ -31,28 +31,29 @@ impl DiskGuard {
         self.is_low() || self.majority.load(Ordering::Relaxed)
     }
 
-    /// Asked by the leader before it proposes an encoded envelope.
+    /// Returns whether the leader must refuse this encoded envelope instead of proposing it. Commands that free space
+    /// are always allowed.
     pub fn refuses(&self, command: &[u8]) -> bool {
-        // What cannot be decoded is refused by apply, in its own words.
+        // Let an undecodable command pass: apply refuses it with a more precise error.
         self.refuses_growth() && Envelope::decode(command).is_ok_and(|envelope| !envelope.command.traits().frees_space)
     }
 
-    /// As the leader: takes what the members have said.
+    /// Updates the guard from a member poll. Called on the leader.
     pub(crate) fn see_others(&self, voters: &BTreeSet<u64>, survey: &Survey) {
-        // Silence is no word about a disk: a majority that is silent stops writes by itself.
+        // A voter that did not answer does not count as low on space. If a majority is unreachable, writes stop anyway.
         let is_low = |id: &&u64| matches!(survey.get(id), Some(Some(answer)) if answer.disk_low);
         let low = voters.iter().filter(is_low).count();
         self.set_majority(voters.len() - low <= voters.len() / 2);
     }
 
-    /// As who does not lead.
+    /// Clears the result of the member poll. Called on a node that does not lead.
     pub(crate) fn forget_others(&self) {
         self.set_majority(false);
     }
 
     fn set_majority(&self, low: bool) {
         if self.majority.swap(low, Ordering::Relaxed) != low {
-            tracing::warn!(low, "whether too many voters' disks are nearly full has changed");
+            tracing::warn!(low, "the voters' disk status changed; writes are refused while too many are nearly full");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Whether enough nodes have lost their leader, and which of them is to lead. Plain functions of what they said.
+//! Decides whether enough nodes have lost their leader, and which of them should campaign. The logic is pure.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,12 +7,14 @@ use quorate_storage::log::LogId;
 
 use crate::quorum::each_has_quorum;
 
-/// Who is to campaign, where the keys of `lost` are the nodes that have lost the leader of one and the same vote,
-/// with the ends of their logs; `configs` are the voters, two sets during a change of the membership.
+/// Returns the node that should campaign. `lost` maps each node that has lost the leader of one and the same vote to
+/// its last log id. `configs` holds the voters: one set, or two during a membership change.
 ///
-/// None: too few have lost it. As many as could elect another must have (a majority of each set), so that a living
-/// leader which a few have lost is left alone. The candidate has the most complete log of them (Raft, section
-/// 5.4.1), so that all of them can vote for it; of equal ones the smallest id, so that all of them choose the same.
+/// Returns `None` unless the nodes in `lost` could elect a new leader, which takes a majority of each set. So a live
+/// leader that only a few nodes have lost is left alone.
+///
+/// The candidate is the voter in `lost` with the most complete log (Raft paper, section 5.4.1), so that all of them can
+/// vote for it. The smallest id breaks ties, so that all of them choose the same candidate.
 pub(super) fn candidate(configs: &[BTreeSet<u64>], lost: &BTreeMap<u64, Option<LogId>>) -> Option<u64> {
     if !each_has_quorum(configs, |id| lost.contains_key(&id)) {
         return None;
@@ -54,7 +56,7 @@ mod tests {
         assert_eq!(
             candidate(&four, &lost([(2, None), (3, None)])),
             None,
-            "half is no majority"
+            "half is not a majority"
         );
         assert_eq!(candidate(&[[1, 2].into()], &lost([(2, None)])), None);
         assert_eq!(candidate(&[], &lost([(2, None)])), None);
@@ -87,8 +89,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whoever is chosen can be elected by those who have lost the leader: a majority of each set, none of whom
-        /// has a longer log.
+        /// The nodes that have lost the leader can elect the candidate: in each set, a majority has lost the leader and
+        /// has a log that is not ahead of the candidate's.
         #[test]
         fn the_candidate_can_win(
             configs in prop::collection::vec(prop::collection::btree_set(1u64..7, 1..6), 1..3),

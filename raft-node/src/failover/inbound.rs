@@ -1,19 +1,19 @@
-//! The connections that other nodes keep to this one. A node that has one lives, as far as this one can tell.
+//! Tracks the connections from other nodes to this one. A node with such a connection counts as alive.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::watch;
 
-/// Which connections there are, by node and number. Bounded by the server, which bounds the connections.
+/// The open inbound connections, by node and connection number. The peer server's connection limit bounds its size.
 #[derive(Debug, Clone, Default)]
 pub struct Inbound(Arc<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
-    /// Held for a look-up only, never across an await.
+    /// The lock is held only for a look-up, never across an await.
     links: Mutex<Links>,
-    /// Changes with each connection that comes or goes.
+    /// Changes whenever a connection opens or closes.
     news: watch::Sender<u64>,
 }
 
@@ -23,7 +23,7 @@ struct Links {
     of_node: BTreeMap<u64, BTreeSet<u64>>,
 }
 
-/// One connection; dropped when it has ended and all that came on it has been dealt with.
+/// A guard for one connection. It is dropped when the connection has closed and all its requests have been processed.
 #[derive(Debug)]
 pub struct Linked {
     inbound: Inbound,
@@ -48,12 +48,12 @@ impl Inbound {
         })
     }
 
-    /// The number of the next connection: those that there are have smaller ones.
+    /// Returns the number that the next connection will get. All existing connections have smaller numbers.
     pub(super) fn next(&self) -> u64 {
         self.lock().next
     }
 
-    /// Whether the node has a connection with a smaller number.
+    /// Returns whether `node` has an open connection with a number below `before`.
     pub(super) fn has(&self, node: u64, before: u64) -> bool {
         let links = self.lock();
         let oldest = links.of_node.get(&node).and_then(|numbers| numbers.first());

@@ -1,20 +1,24 @@
 //! A leader whose process is gone is replaced at once, without waiting for the election time-out
 //! ([ADR 13](../../../docs/adr/0013-failover.md)).
 //!
-//! Every node keeps one connection to the leader on which nothing is sent. When it ends, the leader is dialled anew.
-//! The leader is *lost* when nobody listens at its address or another run of its process answers, and all its
-//! own connections to this node have ended and what came on them is in the log. A connection that ends, an answer
-//! that does not come, a leader that is cut off are none of this: there the election time-out decides.
+//! Every node keeps one idle connection to the leader, and dials the leader again when that connection closes. The
+//! leader is *lost* when both of these hold:
 //!
-//! | file | what |
+//! - Nothing listens at its address, or another run of its process answers.
+//! - All of its connections to this node have closed, and the entries received on them are in the log.
+//!
+//! A closed connection, a missing answer or a network partition is not enough. The election time-out handles those
+//! cases.
+//!
+//! | file | contents |
 //! |---|---|
-//! | this one | what a node knows of its leader's death |
-//! | `inbound` | the connections that others keep to this node |
-//! | `watch` | how the death is noticed |
-//! | `probe` | how long a dial of the leader is waited for, and when it is dialled again |
-//! | `ready` | connections that are open before they are needed |
-//! | `decision` | whether enough nodes have noticed it, and who is to lead: pure |
-//! | `replace` | asking the others, and campaigning |
+//! | this one | what a node knows about its leader's death |
+//! | `inbound` | the connections from other nodes to this one |
+//! | `watch` | detecting the leader's death |
+//! | `probe` | time-outs and pauses for dialling the leader |
+//! | `ready` | connections that are opened in advance |
+//! | `decision` | pure logic: whether enough nodes have lost the leader, and which one campaigns |
+//! | `replace` | asking the other voters, and campaigning |
 
 mod decision;
 mod inbound;
@@ -33,21 +37,22 @@ pub use inbound::{Inbound, Linked};
 pub use ready::keep_ready;
 pub use watch::watch_leader;
 
-/// One may be the leader's end, and a second that of its listener.
+/// The number of failed probes in a row after which the leader counts as unreachable. A leader that merely exits may
+/// cause two: one as its process ends, and one as its listener closes.
 const MISSES_MAX: u32 = 3;
 
-/// What showed that a leader's process is gone.
+/// The evidence that a leader's process is gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Sign {
-    /// Nobody listens at its address.
+    /// The leader's address refuses connections.
     Refused,
-    /// Another run of its process answered: the one that led has ended, whoever of it still seems connected.
-    /// Only connections with a smaller number than this may be its own.
+    /// Another run of the leader's process answered. So the run that led has ended, even if the node still has
+    /// connections. Only connections with a number below `links_before` can belong to the old run.
     Restarted { links_before: u64 },
 }
 
 impl Sign {
-    /// For metrics and logs.
+    /// Returns the label for metrics and logs.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Refused => "refused",
@@ -65,17 +70,17 @@ pub enum Cause {
     Transfer,
 }
 
-/// What this node knows of its leader's death.
+/// What this node knows about its leader's death.
 #[derive(Debug)]
 pub struct Failover {
     pub inbound: Inbound,
-    /// The leader that was found dead, by its vote, and how. Of no meaning once the vote has changed.
+    /// The vote of the leader that was found dead, and the evidence. It is meaningless once the vote has changed.
     found: channel::Sender<Option<(Vote, Sign)>>,
-    /// Dials of the leader in a row that have led to nobody, or to somebody else.
+    /// The number of probes in a row that reached nothing, or something other than the leader.
     misses: AtomicU32,
-    /// Somebody asks whether the leader is lost: it is to be dialled now.
+    /// Triggers an immediate probe when another node asks whether the leader is lost.
     asked: Notify,
-    /// The last term in which this node campaigned for each cause; 0: never.
+    /// The last term in which this node campaigned for each cause, or 0 if it never did.
     failover_term: AtomicU64,
     transfer_term: AtomicU64,
     metrics: ElectionMetrics,
@@ -94,17 +99,17 @@ impl Failover {
         }
     }
 
-    /// Whether this node fails to reach its leader, which may hear from this node all the same.
+    /// Returns whether this node cannot reach its leader. The leader may still be receiving this node's replies.
     pub fn misses_leader(&self) -> bool {
         self.misses.load(Ordering::Relaxed) >= MISSES_MAX
     }
 
-    /// This node is about to campaign in this term.
+    /// Records that this node is about to campaign in `term`, and why.
     pub fn begin(&self, cause: Cause, term: u64) {
         self.term_of(cause).store(term, Ordering::Relaxed);
     }
 
-    /// Whether this node campaigns in this term because its leader is lost.
+    /// Returns whether this node campaigns in `term` because its leader is lost.
     pub fn is_failover(&self, term: u64) -> bool {
         self.failover_term.load(Ordering::Relaxed) == term
     }
@@ -116,7 +121,7 @@ impl Failover {
         }
     }
 
-    /// This node leads now, in this term.
+    /// Logs and counts that this node has won the election of `term`.
     fn count_won(&self, term: u64) {
         let began = |cause| self.term_of(cause).load(Ordering::Relaxed) == term;
         let cause = match (began(Cause::Failover), began(Cause::Transfer)) {
@@ -128,11 +133,12 @@ impl Failover {
         self.metrics.won(cause);
     }
 
-    /// Whether the process is gone that leads by this vote, and all that it had sent to this node is in the log.
+    /// Returns whether the process of the leader with this vote is gone, and everything it sent to this node is in the
+    /// log.
     pub fn is_lost(&self, leader: Vote) -> bool {
         let found = *self.found.borrow();
         match found {
-            // Whoever is connected lives, even if nobody listens where it is said to be.
+            // A leader with an open connection is alive, even if its known address refuses connections.
             Some((vote, Sign::Refused)) => vote == leader && !self.inbound.has(leader.leader, u64::MAX),
             Some((vote, Sign::Restarted { links_before })) => {
                 vote == leader && !self.inbound.has(leader.leader, links_before)
@@ -141,7 +147,7 @@ impl Failover {
         }
     }
 
-    /// Returns when [`Self::is_lost`] holds, at the moment.
+    /// Waits until [`Self::is_lost`] is true. It may become false again afterwards.
     async fn lost(&self, leader: Vote) {
         let (mut found, mut links) = (self.found.subscribe(), self.inbound.news());
         loop {
@@ -190,10 +196,10 @@ mod tests {
         failover.find(LEADER, Some(Sign::Refused));
         assert!(!failover.is_lost(LEADER));
         drop(link);
-        assert!(failover.is_lost(LEADER), "the links of others say nothing");
+        assert!(failover.is_lost(LEADER), "other nodes' connections do not count");
         drop(other);
         let again = failover.inbound.enter(1);
-        assert!(!failover.is_lost(LEADER), "it has dialled again: it lives");
+        assert!(!failover.is_lost(LEADER), "the leader has reconnected, so it is alive");
         drop(again);
         failover.find(LEADER, None);
         assert!(!failover.is_lost(LEADER));
@@ -210,7 +216,7 @@ mod tests {
             }),
         );
         let _new = failover.inbound.enter(1);
-        assert!(!failover.is_lost(LEADER), "what the old one sent may still come in");
+        assert!(!failover.is_lost(LEADER), "the old run's entries may still arrive");
         drop(old);
         assert!(failover.is_lost(LEADER));
     }

@@ -1,4 +1,4 @@
-//! How a node finds out whether its leader's process lives, and how long it waits for the answer.
+//! Probes whether the leader's process is alive, and chooses the time-outs and pauses for those probes.
 
 use std::time::Duration;
 
@@ -7,19 +7,21 @@ use tokio::time::timeout;
 use super::Failover;
 use crate::peers::pool::{DIAL_TIMEOUT, Pool, Probe};
 
-/// A process that ends closes its sockets one after the other: for a moment its listener may outlive a connection.
+/// The first pause between probes. An exiting process closes its sockets one by one, so its listener may briefly
+/// outlive a connection.
 const AGAIN_MIN: Duration = Duration::from_millis(2);
-/// While nobody listens: a process that is started anew is soon seen, and dialling costs nothing.
+/// The longest pause while connections are refused. Such probes are cheap, and they notice a restart quickly.
 const AGAIN_REFUSED: Duration = Duration::from_millis(100);
-/// While nothing can be said: a link that is down, or a node that does not take this one for a peer.
+/// The longest pause while probes are inconclusive, for example because a link is down or the other node does not
+/// accept this one as a peer.
 const AGAIN_UNCLEAR: Duration = Duration::from_secs(1);
 
-/// How long a probe first waits for a connection. A packet that comes just as a listener closes may be dropped without a
-/// word, and TCP sends it again after a second: whoever dials anew hears at once that nobody listens. A leader that is
-/// far away or busy is given twice as long each time.
+/// The initial time-out of a probe. A packet that arrives just as a listener closes may be dropped silently, and TCP
+/// resends it only after a second, while a new dial is refused immediately. The time-out doubles each time it expires,
+/// to allow for a distant or busy leader.
 const WITHIN_MIN: Duration = Duration::from_millis(50);
 
-/// Probes of one leader, one after the other.
+/// The backoff state for consecutive probes of one leader.
 #[derive(Debug)]
 pub(super) struct Prober {
     pause: Duration,
@@ -28,7 +30,7 @@ pub(super) struct Prober {
 }
 
 impl Prober {
-    /// For a leader that is so far away at most, there and back.
+    /// Creates a prober for a leader whose round trip takes at most `round_trip`.
     pub(super) fn new(round_trip: Duration) -> Self {
         let within_min = WITHIN_MIN.max(round_trip * 2);
         Self {
@@ -43,14 +45,14 @@ impl Prober {
         match probe {
             Probe::Met(_) => (self.pause, self.within) = (AGAIN_MIN, self.within_min),
             Probe::Silent => self.within = (self.within * 2).min(DIAL_TIMEOUT),
-            // A refusal that took a while takes as long the next time: a patience that is too short for it would take
-            // the sign back.
+            // Keep the time-out. A slow refusal will be just as slow next time, and a probe that timed out first would
+            // clear the evidence that the leader is gone.
             Probe::Refused | Probe::Unclear => {}
         }
         probe
     }
 
-    /// Until the pause after such a probe is over or somebody asks; the next pause is twice as long.
+    /// Pauses after a probe, and doubles the next pause. The pause ends early if another node asks about the leader.
     pub(super) async fn rest(&mut self, after: &Probe, failover: &Failover) {
         let pause_max = match after {
             Probe::Refused => AGAIN_REFUSED,
@@ -93,7 +95,7 @@ mod tests {
         PeerBook::new(id, u128::from(id) * 11, &[leader_at("leader")], Some("c".to_owned()))
     }
 
-    /// What becomes of each dial in turn, and after how many milliseconds.
+    /// A scripted transport: the delay in milliseconds and the outcome of each dial, in order.
     #[derive(Debug)]
     struct Dials(Mutex<VecDeque<(u64, Dial)>>);
 
@@ -107,7 +109,7 @@ mod tests {
 
     impl Transport for Dials {
         fn connect<'a>(&'a self, _: &'a str) -> BoxFuture<'a, io::Result<BoxLink>> {
-            let (ms, dial) = self.0.lock().unwrap().pop_front().expect("one dial more than foreseen");
+            let (ms, dial) = self.0.lock().unwrap().pop_front().expect("more dials than scripted");
             Box::pin(async move {
                 sleep(Duration::from_millis(ms)).await;
                 match dial {
@@ -139,7 +141,7 @@ mod tests {
         }
     }
 
-    /// When each probe begins if one follows the other, what it says, and how long it takes; in milliseconds.
+    /// Runs one probe per dial. Returns each probe's start time, result and duration, with times in milliseconds.
     async fn probes(dials: &[(u64, Dial)]) -> Vec<(u128, &'static str, u128)> {
         let pool = pool(dials);
         let metrics = Metrics::new(&Registry::new()).expect("the names are valid");
@@ -216,12 +218,12 @@ mod tests {
                 ("silent", 100)
             ]
         );
-        // 2 and 4 ms of rest before; 2 ms after it was met, and then 4 again.
+        // The pauses are 2 and 4 ms before the leader answers, then 2 and 4 ms again.
         let begun: Vec<_> = said.into_iter().map(|(begun, _, _)| begun).collect();
         assert_eq!(begun, [0, 52, 156, 158, 212]);
     }
 
-    /// A leader whose address is about to change may listen at either.
+    /// A leader whose address is about to change may listen at the old or the new address.
     #[tokio::test(start_paused = true)]
     async fn of_several_addresses_all_must_refuse_and_silence_asks_for_patience() {
         use Dial::{Answered, Lost, Refused, Reset};

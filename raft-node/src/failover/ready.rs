@@ -1,5 +1,5 @@
-//! Connections that are open before a leader dies. The next one would else open several, one after the other, before
-//! anything is written again: to ask who has lost the leader, to send entries, and the others to forward writes to it.
+//! Opens connections in advance, so that a failover does not wait for them. Otherwise several would be opened one after
+//! another before writes resume: to ask which nodes have lost the leader, to send entries, and to forward writes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::node::NodeCore;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Keeps three connections to each member: one for each of these purposes.
+/// Keeps three connections open to each member: for control requests, for appends and for forwarded writes.
 pub async fn keep_ready<S: StateStore>(core: Arc<NodeCore<S>>) {
     loop {
         let members = core.book.members();

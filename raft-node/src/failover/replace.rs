@@ -1,4 +1,4 @@
-//! Replacing a leader that is lost: asking the other voters, and campaigning where the answers say so.
+//! Replaces a lost leader: asks the other voters, and campaigns if their answers make this node the candidate.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,24 +18,25 @@ use crate::peers::Purpose;
 use crate::peers::frame::{LostAnswer, PROTOCOL_FAILOVER, Reply, Request};
 use crate::types::{TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 
-/// How long a node that is asked may take to see for itself. A process that has just died is seen within a few
-/// milliseconds; one that is not dead is not worth more.
+/// How long a voter may take to check the leader itself before it answers. A process that has just died is detected
+/// within a few milliseconds, and a live one is not worth a longer wait.
 const ANSWER_WITHIN: Duration = Duration::from_millis(200);
-/// And for the way there and back, a connection included.
+/// The extra time allowed for the network, including opening a connection.
 const WAY: Duration = Duration::from_millis(100);
-/// Where these are longer. To see for itself takes a node one, if nobody listens; the way takes one more to dial, one
-/// for TLS, one to greet and one to ask.
+/// The two times above, in round trips; the longer value applies. Checking the leader takes one round trip if nothing
+/// listens. The request takes one each for TCP, TLS, the handshake and the question.
 const SEE_ROUND_TRIPS: u32 = 3;
 const WAY_ROUND_TRIPS: u32 = 5;
-/// When enough have answered, so much longer for the others: one may have a longer log.
+/// How long to wait for the remaining voters once enough have answered. One of them may have a longer log.
 const STRAGGLERS_WITHIN: Duration = Duration::from_millis(20);
-/// Between two rounds of questions. Whoever was to campaign has done it by then, or cannot.
+/// The first pause between two rounds of asking the voters. By then the candidate has campaigned, or is unable to.
 const ASK_AGAIN_MIN: Duration = Duration::from_millis(50);
-/// With too few nodes left there is no election anyhow, and nobody has to be asked often.
+/// The longest such pause. If too few nodes are left, no election can succeed, so asking often is pointless.
 const ASK_AGAIN_MAX: Duration = Duration::from_secs(1);
 
 impl<S: StateStore> NodeCore<S> {
-    /// Whether the leader is lost that this node knows. Asked of the core itself, which may have voted a moment ago.
+    /// Returns whether this node's current leader is lost. Checks the vote in the Raft core itself, which may have
+    /// voted a moment ago.
     pub(crate) async fn has_lost_leader(&self) -> bool {
         if !self.failover.is_lost(self.vote()) {
             return false;
@@ -44,7 +45,7 @@ impl<S: StateStore> NodeCore<S> {
         now.is_some_and(|(vote, _)| self.failover.is_lost(vote))
     }
 
-    /// None: the core has stopped.
+    /// Returns the Raft core's vote and last log id, or `None` if the core has stopped.
     async fn vote_and_log(&self) -> Option<(Vote, Option<LogId>)> {
         let asked = self
             .raft
@@ -53,7 +54,7 @@ impl<S: StateStore> NodeCore<S> {
         Some((to_stored_vote(vote), last_log_id.map(to_stored_log_id)))
     }
 
-    /// To another voter, who has lost the leader of this vote.
+    /// Answers another voter that asks whether this node has also lost the leader with this vote.
     pub async fn answer_lost_leader(&self, leader: Vote, within: Duration) -> LostAnswer {
         let not_lost = LostAnswer {
             lost: false,
@@ -64,7 +65,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         if !self.failover.is_lost(leader) {
             self.failover.asked.notify_one();
-            // What it has found out by then is the answer.
+            // After a time-out, answer with what this node knows by then.
             let _ = timeout(within.min(self.answer_within()), self.failover.lost(leader)).await;
         }
         match self.vote_and_log().await {
@@ -76,8 +77,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// Waits until the leader of this vote is lost, and then tries to replace it until somebody has: the caller
-    /// drops this when the vote changes.
+    /// Waits until the leader with this vote is lost, then keeps trying to replace it. Never returns: the caller drops
+    /// the future when the vote changes.
     pub(super) async fn replace_leader(&self, leader: Vote) {
         self.failover.lost(leader).await;
         let sign = self
@@ -116,12 +117,12 @@ impl<S: StateStore> NodeCore<S> {
         let lost = self.ask_voters(leader, configs, last_log_id).await;
         match candidate(configs, &lost) {
             Some(id) if id == self.book.id => self.campaign(leader, last_log_id).await,
-            Some(id) => tracing::info!(candidate = id, "another node is to replace the leader"),
+            Some(id) => tracing::info!(candidate = id, "another node is the candidate to replace the leader"),
             None => tracing::info!(lost = ?lost.keys(), "too few nodes have lost the leader to replace it"),
         }
     }
 
-    /// Who has lost the leader, this node included, and how far their logs are.
+    /// Returns the nodes that have lost the leader, including this one, with their last log ids.
     async fn ask_voters(
         &self,
         leader: Vote,
@@ -160,7 +161,7 @@ impl<S: StateStore> NodeCore<S> {
         ANSWER_WITHIN.max(self.round_trips.expected() * SEE_ROUND_TRIPS)
     }
 
-    /// None: no answer.
+    /// Asks one voter whether it has lost the leader. Returns `None` if there is no answer.
     async fn ask_voter(&self, id: u64, leader: Vote) -> Option<LostAnswer> {
         let way = WAY.max(self.round_trips.expected() * WAY_ROUND_TRIPS);
         let within = self.answer_within() + way;
@@ -183,8 +184,8 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// openraft campaigns without a pre-vote when a leader hands over to this node. That this one has not is said
-    /// to the voters (see `Request::FailoverVote`).
+    /// Campaigns as if the leader had handed over to this node, because openraft then skips the pre-vote. The vote
+    /// requests tell the voters that this is a failover and not a real hand-over (see `Request::FailoverVote`).
     async fn campaign(&self, leader: Vote, last_log_id: Option<LogId>) {
         let term = leader.term + 1;
         tracing::info!(term, "campaigning to replace the leader");
@@ -199,8 +200,8 @@ impl<S: StateStore> NodeCore<S> {
             Ok(Err(error)) => error.to_string(),
             Err(fatal) => fatal.to_string(),
         };
-        // Nothing was begun: a leader that hands over after all does so in the usual way.
+        // No campaign was started. Clear the failover term, so that a real hand-over by the leader uses normal votes.
         self.failover.begin(Cause::Failover, 0);
-        tracing::info!(reason = refused, "the campaign was not begun");
+        tracing::info!(reason = refused, "failed to start the campaign");
     }
 }

@@ -1,4 +1,4 @@
-//! How a node notices that its leader's process is gone.
+//! Detects that the leader's process is gone.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,7 +13,7 @@ use crate::node::NodeCore;
 use crate::peers::pool::Probe;
 use crate::types::to_stored_vote;
 
-/// Watches whoever leads, and takes part in replacing it when it is lost. Ends with the node.
+/// Watches the current leader, and helps to replace it when it is lost. Runs until the node stops.
 pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut server = core.raft.server_metrics();
     let mut won = None;
@@ -44,17 +44,17 @@ pub async fn watch_leader<S: StateStore>(core: Arc<NodeCore<S>>) {
         if !goes_on {
             return;
         }
-        // What was found of the last leader says nothing of the next.
+        // Findings about the previous leader do not apply to the next one.
         core.failover.misses.store(0, Ordering::Relaxed);
         core.failover.find(vote, None);
     }
 }
 
-/// Finds out again and again whether the process lives that leads by this vote: when a connection to it ends, and
-/// when somebody asks.
+/// Probes whether the process of the leader with this vote is alive. Probes again whenever the connection closes or
+/// another node asks.
 async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
     let failover = &core.failover;
-    // Learned only now, when it leads: an earlier run may have been met before it led.
+    // Learn the leader's run id only while it leads. An id seen before its election might belong to an earlier run.
     let mut known_run = None;
     let mut prober = Prober::new(core.round_trips.expected());
     loop {
@@ -71,7 +71,8 @@ async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
                 if restarted(known_run, run) {
                     let links_before = failover.inbound.next();
                     failover.find(leader, Some(Sign::Restarted { links_before }));
-                    // It will not come back. Whoever waits for its links to end goes on by itself.
+                    // The old run cannot return, so stop probing. `Failover::lost` notices when its connections have
+                    // closed.
                     std::future::pending::<()>().await;
                 }
                 known_run = known_run.or(run);
@@ -90,7 +91,8 @@ async fn observe<S: StateStore>(core: &NodeCore<S>, leader: Vote) {
     }
 }
 
-/// Whether another run answers than the one that was met when it led. What a peer of an earlier build is, nobody knows.
+/// Returns whether the run that answered differs from the run that was seen leading. Older builds report no run id, so
+/// their restarts are not detected.
 fn restarted(known: Option<u128>, met: Option<u128>) -> bool {
     known.zip(met).is_some_and(|(known, met)| known != met)
 }
@@ -103,7 +105,7 @@ mod tests {
     fn only_another_known_run_is_a_restart() {
         assert!(restarted(Some(1), Some(2)));
         assert!(!restarted(Some(1), Some(1)));
-        assert!(!restarted(None, Some(2)), "it may have been met only after it ended");
+        assert!(!restarted(None, Some(2)), "the leading run may have ended before the first probe");
         assert!(!restarted(Some(1), None));
     }
 }

@@ -1,7 +1,8 @@
-//! The last file of a backup: all contents that its state names, each after a head with its digest and length.
+//! The last file of a backup. It holds all uploaded contents that the backed-up state references, each preceded by a
+//! header with its digest and length.
 //!
-//! The node makes it as it is read, and never stores it. Zeros stand for a content that is lost, so that one lost
-//! picture does not stop all backups; readers see that its digest is wrong.
+//! The node generates the archive while it is read, and never stores it. A lost content is replaced by zeros, so that
+//! one lost picture does not stop all backups. Readers detect this because the digest does not match.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -17,17 +18,17 @@ use quorate_storage::state::StateStore;
 
 use super::{Files, each_named};
 
-/// Among the files of a backup.
+/// The archive's file name in a backup.
 pub const NAME: &str = "contents";
 pub const HEAD_BYTES: usize = 40;
-/// Of the index: a head, and where it begins.
+/// The size of an index record: a header, followed by its offset in the archive.
 const LINE_BYTES: usize = HEAD_BYTES + 8;
 
 fn head(content: Content) -> Vec<u8> {
     [&content.digest.0[..], &content.bytes.to_be_bytes()].concat()
 }
 
-/// None: it is too short.
+/// Parses a header. Returns `None` if `head` is too short.
 pub fn parse_head(head: &[u8]) -> Option<Content> {
     let (digest, rest) = head.split_first_chunk()?;
     Some(Content {
@@ -36,18 +37,18 @@ pub fn parse_head(head: &[u8]) -> Option<Content> {
     })
 }
 
-/// Where each content lies in the archive. On the disk, because there may be millions.
+/// An index of each content's offset in the archive. It is kept on disk, because there may be millions of contents.
 #[derive(Debug)]
 pub(crate) struct Archive {
     index: File,
     lines: u64,
     pub(crate) bytes: u64,
-    /// What no answering node has counts as lost: the others may be gone for good.
+    /// Whether a content counts as lost if no reachable node has it. The other nodes may be gone permanently.
     is_local: bool,
 }
 
 impl Archive {
-    /// The index lies in `dir`, without a name.
+    /// Builds the index in an unnamed temporary file in `dir`.
     pub(crate) fn of(view: &dyn View, dir: &Path, is_local: bool) -> io::Result<Self> {
         let mut index = BufWriter::new(tempfile::tempfile_in(dir)?);
         let (mut lines, mut bytes) = (0, 0_u64);
@@ -69,11 +70,11 @@ impl Archive {
     fn line(&self, number: u64) -> io::Result<(u64, Content)> {
         let mut line = [0; LINE_BYTES];
         self.index.read_exact_at(&mut line, number * LINE_BYTES as u64)?;
-        let begin = u64::from_be_bytes(*line.last_chunk().expect("a line ends with it"));
-        Ok((begin, parse_head(&line).expect("a line begins with it")))
+        let begin = u64::from_be_bytes(*line.last_chunk().expect("a record ends with the offset"));
+        Ok((begin, parse_head(&line).expect("a record begins with the header")))
     }
 
-    /// The contents that have a part in this range, and where their heads begin.
+    /// Returns the contents that overlap `range`, each with the offset of its header.
     fn within(&self, range: Range<u64>) -> io::Result<Vec<(u64, Content)>> {
         let (mut low, mut high) = (0, self.lines);
         while high - low > 1 {
@@ -115,7 +116,7 @@ impl<S: StateStore> Files<S> {
                         break;
                     }
                     Err(missing) => {
-                        let advice = "start the other nodes, or leave it out with --local";
+                        let advice = "start the other nodes, or use --local to back up without this file";
                         return Err(io::Error::other(format!("{}: {missing}; {advice}", content.digest)));
                     }
                 }

@@ -1,5 +1,6 @@
-//! Every node gets every content that its state names: those that it missed while it was away, and all of them if it is
-//! new. Neither log nor snapshot carries them, so a change of the voters waits for them.
+//! Fetches the contents that the state references and this node lacks: those that it missed while it was down, or all
+//! of them on a new node. Neither the log nor snapshots carry contents, so a change of voters waits until they are
+//! copied.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -22,26 +23,26 @@ use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Request};
 use crate::quorum::{each_has_quorum, has_quorum};
 
-/// How often the state is asked for new contents.
+/// How often the state is checked for new contents.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// Far fewer than a node copies at most: uploads need the rest.
+/// The number of parallel copies. It is far below the node's limit, because uploads need the rest.
 const COPIES_AT_ONCE: usize = 8;
-/// After a look at all contents, the next one waits at least so long, and `REST_TIMES` as long as it took.
+/// The minimum pause after a full scan. The pause is `REST_TIMES` as long as the scan took, up to `REST_MAX`.
 const REST_MIN: Duration = Duration::from_secs(2);
 const REST_MAX: Duration = Duration::from_mins(5);
 const REST_TIMES: u32 = 3;
 
 #[derive(Default)]
 pub(super) struct Completeness {
-    /// All contents that the state named at this revision are here, or lost.
+    /// Every content that the state referenced at this revision is either stored here or lost.
     through: watch::Sender<Revision>,
-    /// Some content was not found.
+    /// Set when a read did not find a content.
     is_doubted: AtomicBool,
     wake: Notify,
 }
 
 impl Completeness {
-    /// Has all contents looked at again.
+    /// Requests a new scan of all contents.
     pub(super) fn doubt(&self) {
         self.is_doubted.store(true, Ordering::Relaxed);
     }
@@ -56,16 +57,17 @@ impl Completeness {
     }
 }
 
-/// A walk through the contents, from the oldest on. It goes on as new ones come.
+/// A scan of the contents, oldest first. It continues as new contents are added.
 #[derive(Default)]
 struct Walk {
     after: Revision,
     missing: u32,
-    /// Why the last of them could not be copied.
+    /// The error of the last copy that failed.
     reason: String,
-    /// One of them is not lost: waiting may bring it.
+    /// Whether a missing content is not lost, so that a later attempt may fetch it.
     is_behind: bool,
-    /// These may have what counts as lost. After a restore one node has the only copies.
+    /// Nodes that did not say that they lack a lost content, and so may still have it. After a restore, one node has
+    /// the only copies.
     silent: BTreeSet<u64>,
 }
 
@@ -98,7 +100,7 @@ impl<S: StateStore> Files<S> {
             if is_again {
                 rested = Instant::now() + (began.elapsed() * REST_TIMES).clamp(REST_MIN, REST_MAX);
             }
-            // The time is up, or the leader asks.
+            // Wait for the next check, or until the leader asks whether this node has all files.
             let _ = timeout(LOOK_EVERY, completeness.wake.notified()).await;
         }
     }
@@ -111,7 +113,7 @@ impl<S: StateStore> Files<S> {
             let lacking: Vec<_> = self
                 .on_disk(|dir| Ok(contents.into_iter().filter(|content| !dir.has(*content)).collect()))
                 .await?;
-            // The leader is the one node that is known to answer.
+            // Ask the leader first, because it is the only node known to be reachable.
             let from = self.core.leader_hint().unwrap_or(self.core.book.id);
             let copies: Vec<_> = lacking
                 .into_iter()
@@ -127,8 +129,8 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    /// A content that a majority lacks counts as lost. It is still asked for, but must not keep dead nodes from being
-    /// replaced.
+    /// Records a failed copy. A content that a majority lacks counts as lost. It is still requested, but must not
+    /// prevent dead nodes from being replaced.
     fn note(&self, walk: &mut Walk, error: &CopyError) {
         walk.missing = walk.missing.saturating_add(1);
         walk.reason = error.to_string();
@@ -160,7 +162,7 @@ impl<S: StateStore> Files<S> {
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Whether a majority of these nodes has all files.
+    /// Returns whether a majority of `voters` has all files.
     pub(crate) async fn have_all_files(&self, voters: &BTreeSet<u64>) -> bool {
         let Some(revision) = self.newest_file() else {
             return true;

@@ -1,4 +1,5 @@
-//! A node gets its own copy of a content. All who want the same content share one copy, which goes on when they leave.
+//! Copies a content from other nodes to this one. Concurrent requests for the same content share one task, which
+//! continues even if they are cancelled.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,9 +16,9 @@ use super::reading::Missing;
 use crate::peers::files::FileReply;
 use crate::tasks::spawn_vital;
 
-/// Copies under way. One more is refused, and asked for again.
+/// The maximum number of running copies. One more is refused, and the requester retries.
 const COPIES_MAX: usize = 64;
-/// Blocks on their way for one copy, so that the network works while the disk does.
+/// The number of blocks in flight per copy, so that network and disk work in parallel.
 const BLOCKS_AT_ONCE: usize = 2;
 
 #[derive(Debug, Clone, thiserror::Error)]
@@ -43,7 +44,7 @@ impl From<io::Error> for CopyError {
 
 type UnderWay = BTreeMap<Digest, watch::Receiver<Option<Result<(), CopyError>>>>;
 
-/// The lock is held for a look-up, never across an await.
+/// The running copies. The lock is held only for a look-up, never across an await.
 #[derive(Default)]
 pub(super) struct Copies(Mutex<UnderWay>);
 
@@ -54,7 +55,7 @@ impl Copies {
 }
 
 impl<S: StateStore> Files<S> {
-    /// For the node that takes an upload.
+    /// Copies a content at the request of node `from`, which received the upload.
     pub(super) async fn hold(self: &Arc<Self>, content: Content, from: u64) -> FileReply {
         match self.copy(content, from).await {
             Ok(()) => FileReply::Done,
@@ -64,7 +65,7 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    /// Returns when this node has a sound, synced copy. `from` is asked for it first.
+    /// Waits until this node has an intact, synced copy. Node `from` is asked for it first.
     pub(super) async fn copy(self: &Arc<Self>, content: Content, from: u64) -> Result<(), CopyError> {
         let mut outcome = {
             let mut under_way = self.copies.under_way();
@@ -100,12 +101,13 @@ impl<S: StateStore> Files<S> {
             (writer, _) = self.write(writer, block).await?;
         }
         if writer.content() != content {
-            return Err(CopyError::Failed("what the others gave has another digest".to_owned()));
+            return Err(CopyError::Failed("the copy from other nodes has a wrong digest".to_owned()));
         }
         self.finish(writer).await.map(drop)
     }
 
-    /// Files never take the space that is kept free for the log. Gives writer and buffer back.
+    /// Writes `bytes`, and returns the writer and the buffer. Fails if the disk is nearly full, because files must not
+    /// use the space reserved for the log.
     pub(super) async fn write<B: AsRef<[u8]> + Send + 'static>(
         &self,
         mut writer: ContentWriter,

@@ -1,13 +1,14 @@
-//! The bytes of users' files, which travel and lie beside the log (docs/adr/0019-files-beside-the-log.md).
+//! The contents of uploaded files, which are stored and replicated outside the log
+//! (docs/adr/0019-files-beside-the-log.md).
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | `upload` | a new content reaches a majority |
-//! | `reading` | blocks, from this node's disk or another's |
-//! | `copying` | this node gets its own copy |
-//! | `completing` | it gets all that the state names; changes of the membership wait for that |
-//! | `upkeep` | damage is found, and what nothing names is removed |
-//! | [`archive`] | all contents as one run of bytes, for backups |
+//! | `upload` | stores a new content on a majority |
+//! | `reading` | reads blocks from this node's disk or from another node |
+//! | `copying` | copies one content to this node |
+//! | `completing` | copies all contents that the state references; membership changes wait for that |
+//! | `upkeep` | finds damage, and removes unreferenced contents |
+//! | [`archive`] | serves all contents as one byte stream, for backups |
 
 pub mod archive;
 mod completing;
@@ -41,11 +42,12 @@ use crate::peers::files::{FileReply, FileRequest};
 use crate::peers::frame::{Purpose, Reply, Request};
 use crate::tasks::spawn_vital;
 
-/// Contents that are read from the state at once.
+/// The number of contents listed per read of the state.
 const PAGE: usize = 256;
-/// A peer that waits for long work is told `NotYet` after this, so that silence means trouble.
+/// A long-running request is answered with `NotYet` after this time, so that the peer can treat silence as a failure.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-/// A peer that says nothing for so long has failed. Its answer may queue behind the blocks of other copies.
+/// A peer counts as failed if it does not answer within this time. Its answer may queue behind the blocks of other
+/// copies.
 const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct Files<S: StateStore> {
@@ -58,7 +60,7 @@ pub(crate) struct Files<S: StateStore> {
 }
 
 impl<S: StateStore> Files<S> {
-    /// From now on the node has files. Its tasks own them, so that they end with the runtime.
+    /// Starts file storage on this node. The spawned tasks own the `Files` value, so it is dropped with the runtime.
     pub(crate) fn start(
         core: &Arc<NodeCore<S>>,
         dir: FileDir,
@@ -79,11 +81,11 @@ impl<S: StateStore> Files<S> {
             disk_bytes: metrics.disk_bytes.with_label_values(&["files"]),
         });
         let is_first = core.files.set(Arc::downgrade(&files)).is_ok();
-        assert!(is_first, "a node has one folder of files");
+        assert!(is_first, "file storage is started only once");
         let on_fatal = || core.on_fatal.clone();
         spawn_vital("getting missing files", on_fatal(), files.clone().keep_complete());
         spawn_vital("checking files", on_fatal(), files.clone().keep_checking());
-        spawn_vital("removing unnamed files", on_fatal(), files.keep_sweeping());
+        spawn_vital("removing unreferenced files", on_fatal(), files.keep_sweeping());
         Ok(())
     }
 
@@ -102,7 +104,7 @@ impl<S: StateStore> Files<S> {
         tokio::time::timeout(within, work).await.unwrap_or(FileReply::NotYet)
     }
 
-    /// Asks another node.
+    /// Sends a request to another node.
     async fn ask(&self, node: u64, request: FileRequest) -> FileReply {
         let asked = Request::File(request);
         match self.core.pool.call(node, Purpose::Files, asked, CALL_TIMEOUT).await {
@@ -112,7 +114,7 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    /// One set of voters, or two while they change.
+    /// Returns one set of voters, or two during a change of voters.
     fn voters(&self) -> Vec<BTreeSet<u64>> {
         let membership = self.core.server.borrow_watched().membership_config.clone();
         membership.membership().get_joint_config().clone()
@@ -126,7 +128,7 @@ impl<S: StateStore> Files<S> {
         tokio::task::spawn_blocking(move || work(&dir)).await?
     }
 
-    /// The next contents that the state names.
+    /// Returns the next page of contents that the state references.
     async fn named_after(&self, after: Revision) -> io::Result<Vec<(Revision, Content)>> {
         let state = self.core.state.clone();
         let read = move |view: &dyn View| contents::after(view, SpaceId::MAIN, after, PAGE).map_err(io::Error::other);
@@ -135,20 +137,20 @@ impl<S: StateStore> Files<S> {
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// None: the node is starting, or has no disk.
+    /// Returns this node's file storage, or `None` if the node is still starting or has no disk.
     pub(crate) fn own_files(&self) -> Option<Arc<Files<S>>> {
         self.files.get()?.upgrade()
     }
 
-    /// When the state came to name its newest content. None: it names none.
+    /// Returns the revision at which the newest content was added, or `None` if the state references no content.
     pub(crate) fn newest_file(&self) -> Option<Revision> {
         let newest = self.state.read_once(|view| contents::newest(view, SpaceId::MAIN));
-        // A state that cannot be read must not pass for one without files.
+        // An unreadable state must not be mistaken for a state without files.
         newest.unwrap_or(Some(Revision(u64::MAX)))
     }
 }
 
-/// Visits every content that a state names.
+/// Visits every content that a state references.
 pub(crate) fn each_named(view: &dyn View, mut visit: impl FnMut(Content) -> io::Result<()>) -> io::Result<()> {
     let mut after = Revision(0);
     loop {
@@ -159,7 +161,7 @@ pub(crate) fn each_named(view: &dyn View, mut visit: impl FnMut(Content) -> io::
     }
 }
 
-/// The files as the API uses them.
+/// The API's interface to the files.
 pub(crate) struct Store<S: StateStore>(pub(crate) Arc<Files<S>>);
 
 impl<S: StateStore> FileStore for Store<S> {
@@ -170,7 +172,8 @@ impl<S: StateStore> FileStore for Store<S> {
     fn get(&self, content: Content, range: Range<u64>) -> BoxFuture<'_, Result<Pieces<'static>, ReplicaError>> {
         Box::pin(async move {
             let mut rest = self.0.read(content, range);
-            // Before the answer begins, so that the client gets an error and not a broken connection.
+            // Read the first block before the response starts, so that the client gets an error instead of a broken
+            // connection.
             let first = rest.try_next().await;
             let first = first.map_err(|missing| ReplicaError::NotReady(missing.to_string()))?;
             Ok(stream::iter(first.map(Ok))

@@ -1,5 +1,5 @@
-//! Each block of a content comes from any node that has it sound. So a content survives even if every copy is damaged,
-//! as long as it is in different blocks.
+//! Reads each block of a content from any node that has it intact. So a content survives even if every copy is damaged,
+//! as long as the damage is in different blocks.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,19 +17,19 @@ use quorate_storage::state::StateStore;
 use super::Files;
 use crate::peers::files::{FileReply, FileRequest};
 
-/// If a node has not answered by then, the next one is asked beside it.
+/// If a node has not answered within this time, the next node is asked in parallel.
 const ASK_NEXT_AFTER: Duration = Duration::from_millis(500);
 
-/// No node gave a block.
+/// The error when no node returned a block.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("no node that answers has this file whole")]
 pub(super) struct Missing {
-    /// These said that they lack it. The others may have it.
+    /// The nodes that reported that they lack the block. The other nodes may have it.
     pub(super) lacking: BTreeSet<u64>,
 }
 
 impl<S: StateStore> Files<S> {
-    /// A part of a content, one block in memory at a time.
+    /// Streams a byte range of a content, with one block in memory at a time.
     pub(super) fn read(
         self: &Arc<Self>,
         content: Content,
@@ -38,7 +38,7 @@ impl<S: StateStore> Files<S> {
         self.read_from(self.core.book.id, content, range, 1)
     }
 
-    /// The same with `first` as the node that is asked first, and so many blocks on their way.
+    /// Streams a byte range of a content, asking node `first` first, with up to `at_once` blocks in flight.
     pub(super) fn read_from(
         self: &Arc<Self>,
         first: u64,
@@ -64,7 +64,7 @@ impl<S: StateStore> Files<S> {
         stream::iter(blocks).map(part).buffered(at_once).boxed()
     }
 
-    /// `source` is asked first, and becomes the node that gave the block.
+    /// Fetches one block. Asks the node in `source` first, and sets `source` to the node that returned the block.
     async fn block(&self, content: Content, block: u64, source: &AtomicU64) -> Result<Bytes, Missing> {
         let first = source.load(Ordering::Relaxed);
         let others = self.core.book.members().into_keys().filter(|node| *node != first);
@@ -88,7 +88,7 @@ impl<S: StateStore> Files<S> {
                 Ok(Some((node, FileReply::Lacking))) => {
                     lacking.insert(node);
                 }
-                Ok(Some((node, reply))) => tracing::debug!(node, ?reply, "a node gave no block of a file"),
+                Ok(Some((node, reply))) => tracing::debug!(node, ?reply, "failed to get a file block from a node"),
                 Ok(None) => return Err(Missing { lacking }),
                 Err(_) => {}
             }

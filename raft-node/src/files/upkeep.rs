@@ -1,5 +1,5 @@
-//! In the background a node reads all its contents, to find damage while others still have sound copies, and removes
-//! those that the state does not name.
+//! Background maintenance of stored contents. A node reads all of them to find damage while other nodes still have
+//! intact copies. It also removes the contents that the state does not reference.
 
 use std::io;
 use std::sync::Arc;
@@ -14,12 +14,12 @@ use super::Files;
 use super::upload::SPREAD_MAX;
 use crate::peers::files::FileReply;
 
-/// After each block that is checked: at most 16 MiB a second.
+/// The pause per checked block. It limits checking to 16 MiB per second.
 const CHECK_PAUSE: Duration = Duration::from_millis(16);
-/// From the end of one check to the next.
+/// The time from the end of one check to the start of the next.
 const CHECK_EVERY: Duration = Duration::from_hours(24);
 const SWEEP_EVERY: Duration = Duration::from_mins(30);
-/// A content that the state does not name stays so long: it may be an upload whose entry is still to come.
+/// How long an unreferenced content is kept. It may be an upload whose log entry has not been applied yet.
 const UNNAMED_STAYS: Duration = Duration::from_hours(1);
 const _: () = assert!(2 * SPREAD_MAX.as_secs() <= UNNAMED_STAYS.as_secs());
 
@@ -38,7 +38,7 @@ impl<S: StateStore> Files<S> {
         }
     }
 
-    /// Reading is enough: what is found damaged is fetched again.
+    /// Reads every block. That is enough for repair, because a failed read causes the content to be fetched again.
     async fn check(&self) -> io::Result<()> {
         let mut after = Revision(0);
         loop {
@@ -57,7 +57,7 @@ impl<S: StateStore> Files<S> {
     }
 
     pub(super) async fn keep_sweeping(self: Arc<Self>) {
-        // The first round only takes notes, so it needs no leader.
+        // The first round only marks unreferenced contents and removes none, so it needs no leader.
         let mut is_current = false;
         let mut now = Instant::now();
         loop {
@@ -66,22 +66,23 @@ impl<S: StateStore> Files<S> {
             let is_due = move |since| is_current && is_due(since, now, backup);
             match self.on_disk(move |dir| sweep(dir, &state, is_due)).await {
                 Ok(bytes) => self.disk_bytes.set(bytes.cast_signed()),
-                Err(error) => tracing::warn!(%error, "failed to remove files that nothing names"),
+                Err(error) => tracing::warn!(%error, "failed to remove unreferenced files"),
             }
             sleep(SWEEP_EVERY).await;
             now = Instant::now();
-            // A state that is behind does not name the newest contents.
+            // Catch up first, because a stale state does not reference the newest contents.
             is_current = self.core.catch_up().await.is_ok();
         }
     }
 }
 
-/// A backup that began before the content was found unnamed may still name it.
+/// Returns whether an unreferenced content may be removed. A backup that began before the content was found
+/// unreferenced may still need it.
 fn is_due(unnamed_since: Instant, now: Instant, oldest_backup: Option<Instant>) -> bool {
     now - unnamed_since >= UNNAMED_STAYS && oldest_backup.is_none_or(|began| unnamed_since < began)
 }
 
-/// Returns the bytes that were there.
+/// Removes the unreferenced contents that are due. Returns the total size of the stored contents before the removal.
 fn sweep(dir: &FileDir, state: &impl StateStore, is_due: impl Fn(Instant) -> bool) -> io::Result<u64> {
     let mut total = 0;
     for first_byte in 0..=u8::MAX {

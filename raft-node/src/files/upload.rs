@@ -1,5 +1,5 @@
-//! An upload goes to this node's disk, and the other nodes fetch it from there. So a slow client holds nothing on other
-//! nodes, and a slow node holds no client up.
+//! Stores an upload on this node's disk, from where the other nodes fetch it. So a slow client ties up nothing on other
+//! nodes, and a slow node delays no client.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -19,10 +19,10 @@ use super::copying::CopyError;
 use crate::peers::files::{FileReply, FileRequest};
 use crate::quorum::each_has_quorum;
 
-/// The others have so long for their copies, and a second more for each MiB.
+/// The time that a majority gets to copy an upload. One second is added per MiB, up to `SPREAD_MAX`.
 const SPREAD_MIN: Duration = Duration::from_secs(30);
 pub(super) const SPREAD_MAX: Duration = Duration::from_mins(30);
-/// A node that fails is asked again for so long: one broken connection should not cost a long upload.
+/// How long a failing node is retried. One broken connection should not waste a long upload.
 const FAILING_MAX: Duration = Duration::from_secs(2);
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(50);
 
@@ -38,8 +38,8 @@ impl From<CopyError> for PutError {
 impl<S: StateStore> Files<S> {
     pub(super) async fn upload(self: &Arc<Self>, mut pieces: Pieces<'_>) -> Result<Content, PutError> {
         let mut writer = self.on_disk(|dir| dir.begin()).await.map_err(CopyError::from)?;
-        // One buffer goes to the disk's thread and back. The connection's small pieces, freed there, would pile up in the
-        // allocator: tens of MB for a GiB.
+        // Reuse one buffer for the blocking disk writes. If the connection's small pieces were freed on that thread,
+        // they would pile up in the allocator: tens of MB per GiB.
         let mut buffer = Vec::new();
         while let Some(piece) = pieces.try_next().await.map_err(PutError::Source)? {
             buffer.extend_from_slice(&piece);
@@ -50,7 +50,7 @@ impl<S: StateStore> Files<S> {
             }
         }
         (writer, _) = self.write(writer, buffer).await?;
-        // A node that was cut off must not count a majority among voters that have since been replaced.
+        // Catch up first. A node that was cut off must not count a majority among voters that have since been replaced.
         self.core.catch_up().await?;
         let content = self.finish(writer).await?;
         let within = SPREAD_MAX.min(SPREAD_MIN + Duration::from_secs(content.bytes >> 20));
@@ -59,7 +59,7 @@ impl<S: StateStore> Files<S> {
         Ok(content)
     }
 
-    /// Returns when a majority has the content. The others go on by themselves.
+    /// Waits until a majority has the content. The remaining nodes finish their copies on their own.
     async fn spread(&self, content: Content) -> Result<(), ReplicaError> {
         let own = self.core.book.id;
         let mut asked = FuturesUnordered::new();

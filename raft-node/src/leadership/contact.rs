@@ -1,15 +1,15 @@
-//! How fresh a node's knowledge of its leader is.
+//! Tracks how recently a node has received a message from its leader.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// When this node last heard from a leader, or as a leader from a majority.
+/// The time of the last confirmed heartbeat from a leader.
 #[derive(Debug)]
 pub struct LeaderContact {
     start: Instant,
-    /// Milliseconds after `start`; 0: never.
+    /// The time of the last contact in milliseconds after `start`, or 0 if there was none.
     heard_ms: AtomicU64,
     /// Silence for longer than this means that the leader may be gone.
     lease: Duration,

@@ -1,4 +1,4 @@
-//! Changes of the cluster on their way to the leader, and what it answers.
+//! The peer protocol's messages for administrative requests to the leader, and its replies.
 
 use bincode::{Decode, Encode};
 use quorate_api::replica::{self, AdminError, ReplicaError};
@@ -18,7 +18,7 @@ pub enum AdminRequest {
         to: Option<u64>,
     },
     Verify,
-    /// A member says that it is reached elsewhere now.
+    /// A member reports its new addresses.
     Moved {
         id: u64,
         store_id: u128,
@@ -35,7 +35,7 @@ pub enum AdminReply {
     Verified(Verification),
 }
 
-/// Why not. All but `Unknown` mean that nothing has changed.
+/// The reason why a request failed. Every variant except `Unknown` means that nothing has changed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum AdminRefusal {
     NotLeader,
@@ -87,7 +87,7 @@ pub struct NodeHash {
 }
 
 impl AdminRefusal {
-    /// None: ask whoever leads now.
+    /// Converts to the API's error. Returns `None` if the request should be retried at the current leader.
     pub fn into_api(self) -> Option<AdminError> {
         Some(match self {
             Self::NotLeader => return None,

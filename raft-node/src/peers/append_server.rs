@@ -1,5 +1,5 @@
-//! The accepting side of streams of appends: one task reads them, hands them to the core in order, and writes the
-//! answers in order.
+//! The receiving side of append streams. One task reads the appends, passes them to the Raft core in order, and writes
+//! the replies in order.
 
 use std::sync::Arc;
 
@@ -14,20 +14,20 @@ use super::server::next_request;
 use crate::node::NodeCore;
 use crate::types::AppendRequest;
 
-/// Appends handed to the core and not yet answered. Beyond it the connection is not read on: the peer waits. More
-/// than one stream may have in flight, because a stream that is over leaves some behind.
+/// The maximum number of unanswered appends in the Raft core. At this limit the connection is not read, so the peer
+/// waits. The limit is above one stream's window, because an ended stream may leave appends behind.
 const APPENDS_MAX: usize = 64;
 
-/// To one append, and of which session it was.
+/// The session of an append, and its outcome.
 type Answer = (u64, StreamOutcome);
 
 pub(super) struct AppendServer<S: StateStore> {
     wire: Wire,
     core: Arc<NodeCore<S>>,
     answers: FuturesOrdered<BoxFuture<'static, Answer>>,
-    /// The session of which an append was refused: the core takes no more of it, the sender will begin a new one.
+    /// The session in which an append was refused. Its later appends are dropped, and the sender starts a new session.
     over: Option<u64>,
-    /// Nothing can be written to the peer any more. What it has sent still goes to the log.
+    /// Set once writing to the peer has failed. Appends that the peer has sent are still written to the log.
     deaf: bool,
 }
 
@@ -42,12 +42,12 @@ impl<S: StateStore> AppendServer<S> {
         }
     }
 
-    /// Returns when the peer sends no more. May be dropped at any time.
+    /// Serves appends until the peer stops sending. The future may be dropped at any time.
     pub(super) async fn run(&mut self) {
         loop {
             tokio::select! {
                 biased;
-                // First, so that an append is in the core before the next one is read.
+                // Poll this branch first, so that each append reaches the core before the next one is read.
                 Some(answer) = self.answers.next() => self.reply(answer).await,
                 request = next_request(&mut self.wire), if self.answers.len() < APPENDS_MAX => {
                     if !self.take(request) {
@@ -58,18 +58,19 @@ impl<S: StateStore> AppendServer<S> {
         }
     }
 
-    /// Once no more comes: closes the connection, and waits for what the core has been given.
+    /// Closes the connection, and waits until the core has processed the appends that it was given.
     pub(super) async fn finish(self) {
         let Self { wire, mut answers, .. } = self;
         drop(wire);
         while answers.next().await.is_some() {}
     }
 
-    /// False at the end of the stream, for a frame that it may not hold, and when this node is refused.
+    /// Queues an append. Returns false at the end of the stream, for an invalid frame, or if this node is refused
+    /// because its history differs from the leader's.
     fn take(&mut self, request: Option<Frame<Request>>) -> bool {
         let Some(frame) = request else { return false };
         let Request::StreamAppend { session, append } = frame.body else {
-            tracing::warn!("a peer sent something else than appends on their connection; it ends");
+            tracing::warn!("a peer sent an unexpected request on an append connection; closing it");
             return false;
         };
         let confirmations = &self.core.book.confirmations;
@@ -84,13 +85,13 @@ impl<S: StateStore> AppendServer<S> {
                 true
             }
             Err(error) => {
-                tracing::warn!(%error, "a peer sent an append that cannot be read; its connection ends");
+                tracing::warn!(%error, "a peer sent an unreadable append; closing the connection");
                 false
             }
         }
     }
 
-    /// Writes an answer, and with it those that are there too.
+    /// Writes `first` and all other replies that are ready, then flushes.
     async fn reply(&mut self, first: Answer) {
         let mut next = Some(first);
         while let Some((session, outcome)) = next {
@@ -118,7 +119,8 @@ impl<S: StateStore> AppendServer<S> {
     }
 }
 
-/// Asks the core. The first poll puts the append into the core's queue, or in line for it.
+/// Passes an append to the Raft core. The first poll puts it into the core's queue, or into the wait list for that
+/// queue.
 async fn answer<S: StateStore>(core: Arc<NodeCore<S>>, session: u64, append: AppendRequest) -> Answer {
     let prev = append.prev_log_id;
     let last = append.entries.last().map(|entry| entry.log_id).or(prev);

@@ -1,11 +1,11 @@
-//! One stream of appends to a peer, inside the task of openraft that wants the answers: it takes what openraft has,
-//! writes it to the socket and reads the answers from it. No task of ours stands between, because each that must be
-//! woken for an entry costs more than all that it does for it.
+//! A stream of appends to one peer. It runs inside the openraft task that consumes the replies: it takes openraft's
+//! requests, writes them to the socket and reads the replies. There is no task in between, because waking a task for an
+//! entry costs more than the work that it would do.
 //!
-//! As soon as an entry is committed openraft makes an append without entries that tells the peer so. While entries
-//! follow each other closely it is held for a moment and goes along with the next, which says the same and more: one
-//! message and one answer less for each entry, on both sides. A read at the peer does not wait for it: the round of
-//! heartbeats that confirms the read brings the commit along.
+//! As soon as an entry is committed, openraft creates an empty append that tells the peer so. While entries arrive in
+//! quick succession, that append is held briefly and superseded by the next one, which carries the commit too. This
+//! saves one message and one reply per entry, on both sides. It does not delay a read at the peer, because the round of
+//! heartbeats that confirms the read also carries the commit.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -24,20 +24,20 @@ use super::handshake::Wire;
 use crate::metrics::InFlight;
 use crate::types::{AppendRequest, LogId};
 
-/// Appends sent to one peer and not answered. With 2 MiB at most in each, a peer that stops reading
-/// makes us hold 64 MiB; at 1 ms a round trip it is far more than the link can use.
+/// The maximum number of unanswered appends to one peer. Each has at most 2 MiB, so a peer that stops reading ties up
+/// 64 MiB. With a 1 ms round trip, this is far more than the link can carry.
 pub const IN_FLIGHT_APPENDS_MAX: usize = 32;
 
-/// A peer that has appends in flight and answers none for this long has stopped: the stream ends,
-/// and openraft starts it anew. Well above an fsync on a busy disk.
+/// If a peer answers none of the appends in flight for this long, the stream ends and openraft starts a new one. The
+/// time is well above an fsync on a busy disk.
 pub const APPEND_STALL: Duration = Duration::from_secs(3);
 
-/// How long an append is held that only tells of a commit; tokio's timer rounds up, to 2 ms at most. A client that
-/// waits for each answer before it sends on needs less between two entries. Whoever follows a room at the peer
-/// waits so much longer for the last message before a pause.
+/// How long an append that only announces a commit is held. Tokio's timer rounds this up to at most 2 ms. A client that
+/// waits for each response before its next write needs less time between two entries. In exchange, a subscriber at the
+/// peer gets the last message before a pause this much later.
 const HOLD_MAX: Duration = Duration::from_millis(1);
 
-/// A connection to a peer on which nothing but streams of appends travels, one after the other.
+/// A connection to a peer that carries only streams of appends, one stream at a time.
 pub struct AppendLink {
     wire: Wire,
     sessions: u64,
@@ -47,9 +47,9 @@ pub struct AppendLink {
 /// Why a stream has broken.
 #[derive(Debug)]
 pub enum Broken {
-    /// The connection ended, or what came on it makes no sense.
+    /// The connection closed, or the peer sent invalid data.
     Connection(String),
-    /// It ended while nothing was asked: there is nothing to try again.
+    /// The connection closed while no append was pending, so there is nothing to retry.
     Idle,
     /// See [`APPEND_STALL`].
     Stalled,
@@ -62,7 +62,7 @@ impl From<io::Error> for Broken {
 }
 
 impl AppendLink {
-    /// Ends when the token is cancelled.
+    /// Creates a link that closes when `hang_up` is cancelled.
     pub fn new(wire: Wire, hang_up: CancellationToken) -> Self {
         Self {
             wire,
@@ -71,11 +71,12 @@ impl AppendLink {
         }
     }
 
-    /// Whether it has not ended, as far as is known without waiting. Nothing is in flight on it that anybody waits for.
+    /// Returns whether the link is still open, as far as is known without waiting. Call it only between streams,
+    /// because it discards replies.
     pub fn is_open(&mut self) -> bool {
         loop {
             match self.wire.next().now_or_never() {
-                // An answer to an earlier stream.
+                // Discard a reply to an earlier stream.
                 Some(Some(Ok(_))) => {}
                 Some(_) => return false,
                 None => return self.hung_up.as_mut().now_or_never().is_none(),
@@ -84,29 +85,29 @@ impl AppendLink {
     }
 }
 
-/// The requests of one stream, and how far they are.
+/// The state of one stream of appends.
 pub struct Exchange<S> {
-    /// None when it has ended.
+    /// The requests from openraft, or `None` after their end.
     input: Option<S>,
-    /// Answers to earlier streams on the same connection carry another number.
+    /// The stream's number. Replies to earlier streams on the same connection have another number.
     session: u64,
-    /// Not answered yet, in their order; no more than the window holds.
+    /// The unanswered appends, oldest first. There are at most `IN_FLIGHT_APPENDS_MAX`.
     in_flight: VecDeque<Sent>,
     metrics: InFlight,
-    /// The last entry that the peer has when it has taken all that was sent.
+    /// The last entry that the peer will have once it has accepted everything sent.
     sent_upto: Option<LogId>,
     held: Option<AppendRequest>,
     hold: Pin<Box<Sleep>>,
     pace: Pace,
     unflushed: bool,
-    /// When something was last answered, or sent after a while in which nothing was in flight.
+    /// The time of the last progress: a reply, or a send while nothing was in flight.
     moved: Instant,
-    /// Fires at some time after `moved`, and is set anew only then: not for each append.
+    /// The stall timer. It is reset from `moved` only when it fires, not for each append.
     stall: Pin<Box<Sleep>>,
 }
 
 impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
-    /// Begins with its first request.
+    /// Starts a stream and sends its first request.
     pub fn begin(link: &mut AppendLink, first: AppendRequest, input: S, metrics: InFlight) -> Result<Self, Broken> {
         link.sessions += 1;
         let mut exchange = Self {
@@ -126,9 +127,11 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
         Ok(exchange)
     }
 
-    /// The answer to the next append that was sent, and when that was; none when there are no more appends. After an error it is
-    /// not to be polled again. An append that was held and went along has no answer of its own: openraft takes an answer for
-    /// all up to the entry that it names.
+    /// Polls for the reply to the oldest append in flight, together with its send time. Yields `None` when there are no
+    /// more appends. Must not be polled again after an error.
+    ///
+    /// A held append that was superseded gets no reply of its own. openraft applies a reply to all appends up to the
+    /// entry that the reply names.
     pub fn poll_next(
         &mut self,
         link: &mut AppendLink,
@@ -162,7 +165,7 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
     ) -> Poll<Result<(StreamOutcome, Sent), Broken>> {
         let broken = |reason: &str| Poll::Ready(Err(Broken::Connection(reason.to_owned())));
         if link.hung_up.as_mut().poll(cx).is_ready() {
-            return broken("the peer was silent and is dialled anew");
+            return broken("the peer stopped responding; reconnecting");
         }
         while let Poll::Ready(bytes) = link.wire.poll_next_unpin(cx) {
             let Some(bytes) = bytes else {
@@ -176,13 +179,13 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
                 Err(error) => return Poll::Ready(Err(error.into())),
             };
             let Reply::StreamAppend { session, outcome } = frame.body else {
-                return broken("the peer sent something else than answers to appends");
+                return broken("the peer sent an unexpected reply on an append connection");
             };
             if session != self.session {
                 continue;
             }
             let Some(sent) = self.in_flight.pop_front() else {
-                return broken("the peer answered what it was not asked");
+                return broken("the peer sent a reply although no append was in flight");
             };
             self.moved = Instant::now();
             return Poll::Ready(Ok((outcome, sent)));
@@ -190,11 +193,11 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
         Poll::Pending
     }
 
-    /// Takes what there is and fits, and gives it to the socket.
+    /// Writes the available requests to the socket, as far as the window allows.
     fn poll_send(&mut self, link: &mut AppendLink, cx: &mut Context<'_>) -> Result<(), Broken> {
-        // What is held has a place in the window.
+        // A held append counts toward the window.
         while self.in_flight.len() + usize::from(self.held.is_some()) < IN_FLIGHT_APPENDS_MAX {
-            // A peer that does not read: what waits here stays bounded.
+            // Stop if the peer does not read, so that the write buffer stays bounded.
             if link.wire.poll_ready_unpin(cx)?.is_pending() {
                 break;
             }
@@ -225,10 +228,10 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
             self.send(link, &held)?;
         }
         let now = Instant::now();
-        // The first of a stream is sent in any case: openraft may be looking for where the logs part.
+        // `begin` always sends a stream's first append, because openraft may be probing where the logs diverge.
         if request.entries.is_empty() && request.prev_log_id == self.sent_upto {
             if self.pace.told_of_commit(now) {
-                // If it takes the place of one that was held, the time of that one goes on.
+                // If this append supersedes a held one, the hold timer keeps running.
                 if !is_holding {
                     self.hold.as_mut().reset(now + HOLD_MAX);
                 }
@@ -272,13 +275,13 @@ impl<S: Stream<Item = AppendRequest> + Unpin> Exchange<S> {
     }
 }
 
-/// Whether the later append tells the peer all that the held one does, which has no entries.
+/// Returns whether `later` tells the peer everything that `held`, an append without entries, does.
 fn goes_along(held: &AppendRequest, later: &AppendRequest) -> bool {
     later.vote == held.vote && later.prev_log_id == held.prev_log_id && later.leader_commit >= held.leader_commit
 }
 
-/// Whether entries come so closely that it is worth while to hold what only tells of a commit: what followed the last
-/// one decides. Where they come one by one, no peer learns later of any.
+/// Tracks whether entries arrive quickly enough to make holding commit-only appends worthwhile. It decides by how soon
+/// entries followed the last such append. So if entries are sparse, commits reach the peer without delay.
 #[derive(Debug, Default)]
 struct Pace {
     told: Option<Instant>,
@@ -286,7 +289,7 @@ struct Pace {
 }
 
 impl Pace {
-    /// Whether to hold it.
+    /// Records a commit-only append, and returns whether to hold it.
     fn told_of_commit(&mut self, now: Instant) -> bool {
         self.told = Some(now);
         self.is_close
