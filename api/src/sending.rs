@@ -1,5 +1,5 @@
-//! Sending messages, by whichever door they come: what is wrong with them in themselves, the command that they
-//! become, and what is answered when it was applied. `routes::messages` is the door of HTTP, `socket` the other.
+//! Validates messages to be sent, turns them into a command, and builds the response. Both HTTP (`routes::messages`)
+//! and WebSockets (`socket`) use this module.
 
 use quorate_client::wire;
 use quorate_state_machine::apply::{Sent, SentBatch};
@@ -11,7 +11,7 @@ use crate::json::bodies::{BatchPost, PostBatch};
 use crate::problem::Problem;
 use crate::time::{format_ms, parse_ms};
 
-/// One message, or a batch that applies whole or not at all; none of it too large.
+/// One message or an atomic batch of messages, already checked against the size limits.
 #[derive(Debug)]
 pub(crate) struct Outgoing {
     messages: Vec<BatchPost>,
@@ -19,11 +19,11 @@ pub(crate) struct Outgoing {
 }
 
 impl Outgoing {
-    /// The 413s go before the 400s of all.
+    /// Checks the size of a single message. The size checks (413) run before `into_command` checks the fields (400).
     pub(crate) fn one(post: impl Into<BatchPost>) -> Result<Self, Problem> {
         let message: BatchPost = post.into();
         if message.sender.is_some() || message.sent_at.is_some() {
-            return Err(Problem::bad_request("only a message in a batch has sender or sent_at"));
+            return Err(Problem::bad_request("sender and sent_at are allowed only in a batch"));
         }
         size(&message)?;
         Ok(Self {
@@ -32,7 +32,7 @@ impl Outgoing {
         })
     }
 
-    /// The same of many, and of how many there are.
+    /// Checks the number of messages in a batch and the size of each.
     pub(crate) fn batch(batch: PostBatch) -> Result<Self, Problem> {
         let messages: Vec<BatchPost> = batch.messages.0.into_iter().map(|message| message.0).collect();
         checks::batch_size(messages.len())?;
@@ -40,7 +40,7 @@ impl Outgoing {
         Ok(Self { messages, batch: true })
     }
 
-    /// The 400s of the messages.
+    /// Validates the fields of each message (400) and builds the command.
     pub(crate) fn into_command(self, room: String) -> Result<SendMessages, Problem> {
         Ok(SendMessages {
             room,
@@ -50,7 +50,7 @@ impl Outgoing {
     }
 }
 
-/// The answer to one message.
+/// Builds the response for a single message.
 pub(crate) fn sent(sent: &Sent) -> wire::Sent {
     wire::Sent {
         room: sent.room.clone(),
@@ -62,9 +62,9 @@ pub(crate) fn sent(sent: &Sent) -> wire::Sent {
     }
 }
 
-/// The answer to a batch, which has at least one message.
+/// Builds the response for a batch, which has at least one message.
 pub(crate) fn sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::SentBatch {
-    // With messages that were there before, the seqs need not ascend.
+    // The seqs may be out of order if some of the messages had already been sent.
     let (first, last) = (seqs.iter().min(), seqs.iter().max());
     wire::SentBatch {
         room: room.clone(),
@@ -75,13 +75,13 @@ pub(crate) fn sent_batch(SentBatch { room, seqs, rev }: &SentBatch) -> wire::Sen
     }
 }
 
-/// The 413s of one message.
+/// Checks the size limits of one message (413).
 fn size(message: &BatchPost) -> Result<(), Problem> {
     checks::text(&message.text)?;
     message.attributes.as_ref().map_or(Ok(()), checks::attributes_size)
 }
 
-/// The 400s of one message.
+/// Validates the fields of one message (400) and converts it for the state machine.
 fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
     let BatchPost {
         text,
@@ -124,7 +124,7 @@ fn new_message(message: BatchPost) -> Result<NewMessage, Problem> {
     })
 }
 
-/// Whom a message is to mention. An empty list is nobody.
+/// Converts the mentions of a message. An empty list means that nobody is mentioned.
 pub(crate) fn mentions(mentions: wire::Mentions) -> Mentions {
     match mentions {
         wire::Mentions::Room => Mentions::Room,
@@ -136,7 +136,7 @@ pub(crate) fn mentions(mentions: wire::Mentions) -> Mentions {
 fn sent_at_ms(text: &str) -> Result<u64, Problem> {
     let ms = parse_ms(text)
         .and_then(|ms| u64::try_from(ms).ok())
-        .ok_or_else(|| Problem::bad_request("sent_at must be a time since 1970 as RFC 3339 writes it"))?;
+        .ok_or_else(|| Problem::bad_request("sent_at must be an RFC 3339 time, not before 1970"))?;
     fields::sent_at_ms(ms).map_err(Problem::refused)?;
     Ok(ms)
 }

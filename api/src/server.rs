@@ -1,5 +1,5 @@
-//! The sockets: accepts connections within a bound, runs HTTP/1.1 and HTTP/2 over them, cuts those
-//! that stall, and at the end lets requests finish.
+//! The HTTP server. It accepts a limited number of connections, serves HTTP/1.1 and HTTP/2 on them, closes stalled
+//! connections, and lets requests finish at shutdown.
 
 use std::io;
 use std::net::SocketAddr;
@@ -32,39 +32,41 @@ use crate::sign_in::Peer;
 use crate::stall::WatchedWrites;
 use crate::tls::ServerTls;
 
-/// How long to wait when the system has no file descriptor for a new connection. It clears when
-/// another one closes, which nothing announces.
+/// The delay before accepting again when the process has run out of file descriptors. Nothing signals when a descriptor
+/// becomes free, so the server has to poll.
 const ACCEPT_RETRY_AFTER: Duration = Duration::from_millis(50);
 
-/// Requests at once on one HTTP/2 connection; the client waits beyond that. A proxy carries the
-/// event streams of many users over one connection.
+/// The maximum number of concurrent requests on one HTTP/2 connection. Further requests wait at the client. The limit
+/// is high because a proxy carries the event streams of many users over one connection.
 const HTTP2_STREAMS_MAX: u32 = 256;
-/// What a peer may send of bodies that nobody has read yet: of one request, and of a connection's
-/// all. Bodies are read as they come, so this much waits only for a moment; 256 KiB on 16,000
-/// connections would be 4 GiB, and to send it takes as many requests at work, of which there are
-/// fewer. A line with a round trip of 300 ms still carries a body of 4 MiB in 10 s of its 20.
+/// The HTTP/2 flow-control windows: how many unread body bytes a peer may send per request and per connection.
+///
+/// Bodies are read as they arrive, so these bytes are buffered only briefly. 256 KiB on each of 16,000 connections
+/// would be 4 GiB, but that takes as many requests in progress, and their limit is lower. With a round trip of 300 ms,
+/// a 4 MiB body still arrives in 10 s of the allowed 20 s.
 const HTTP2_STREAM_WINDOW: u32 = 128 << 10;
 const HTTP2_CONNECTION_WINDOW: u32 = 256 << 10;
-/// What h2 takes of one answer before the peer has taken it. The rest is counted ([`crate::answer`]).
+/// The maximum number of bytes of one response that h2 buffers for the peer. The rest counts against the response
+/// budget ([`crate::answer`]).
 const HTTP2_SEND_BYTES_MAX: usize = 64 << 10;
-/// The smallest largest frame there is: a larger one only makes buffers larger.
+/// The lowest maximum frame size that HTTP/2 allows. A higher one would only make buffers larger.
 const HTTP2_FRAME_BYTES_MAX: u32 = 16 << 10;
-/// Requests that a peer has taken back before they were begun (rapid reset, CVE-2023-44487), and
-/// that h2 has ended because of a peer's mistakes (RUSTSEC-2024-0003). One more ends the connection.
+/// The limits for requests that the peer resets before they are accepted (rapid reset, CVE-2023-44487), and for
+/// requests that h2 resets because of the peer's errors (RUSTSEC-2024-0003). Exceeding either closes the connection.
 const HTTP2_PENDING_RESETS_MAX: usize = 20;
 const HTTP2_ERROR_RESETS_MAX: usize = 128;
-/// How often a quiet HTTP/2 connection is asked whether it lives, and how long it may take to say.
+/// The interval between pings on an idle HTTP/2 connection, and also the time-out for the reply.
 const HTTP2_PING: Duration = Duration::from_secs(20);
 
-/// Written to a connection beyond the bound, before any of its bytes are read.
+/// The response sent to a connection over the limit, before anything is read from it.
 const TOO_MANY_CONNECTIONS: &[u8] =
     b"HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
 
-/// Serves until `shutdown` ends; then accepts nothing more, ends the streams, lets the requests
-/// under way finish within [`Limits::shutdown_grace`], and returns.
+/// Serves the API until `shutdown` completes. Then stops accepting connections, ends the streams, gives running
+/// requests up to [`Limits::shutdown_grace`] to finish, and returns.
 ///
 /// # Errors
-/// None at present: what goes wrong with one connection ends that connection.
+/// Currently never fails. An error on a connection closes only that connection.
 pub async fn serve(
     listener: TcpListener,
     replica: SharedReplica,
@@ -74,10 +76,10 @@ pub async fn serve(
     serve_on(listener, None, replica, config, shutdown).await
 }
 
-/// The same, with TLS. A handshake has as much time as the head of a request.
+/// Serves the API over TLS. The handshake has the same time-out as the headers of a request.
 ///
 /// # Errors
-/// Those of [`serve`].
+/// The same as for [`serve`].
 pub async fn serve_tls(
     listener: TcpListener,
     tls: ServerTls,
@@ -123,7 +125,7 @@ async fn serve_on(
     Ok(())
 }
 
-/// Asked after 15 s of silence, and given up 15 s later.
+/// Returns TCP keep-alive settings that probe after 15 s of silence and close the connection 15 s later.
 fn keep_alive() -> TcpKeepalive {
     let every = Duration::from_secs(5);
     TcpKeepalive::new()
@@ -132,8 +134,10 @@ fn keep_alive() -> TcpKeepalive {
         .with_retries(3)
 }
 
-/// Keep-alive rests while a bookmark is unacknowledged. The feed of a phone that has lost its network would stay open for a
-/// quarter of an hour, and keep all notifications from its user.
+/// Sets `TCP_USER_TIMEOUT`, so that a lost client of a user feed is detected within 45 s.
+///
+/// TCP sends no keep-alive probes while data, such as a bookmark, is unacknowledged. Without this time-out, the feed of
+/// a phone that lost its network would stay open for 15 minutes and suppress the user's push notifications.
 fn notice_lost_reader(_socket: &TcpStream) {
     #[cfg(target_os = "linux")]
     if let Err(error) = SockRef::from(_socket).set_tcp_user_timeout(Some(Duration::from_secs(45))) {
@@ -146,7 +150,7 @@ struct Server {
     router: Router,
     places: Arc<Semaphore>,
     connections: TaskTracker,
-    /// Ends what is left after the grace.
+    /// Closes the connections that are still open after the shutdown grace period.
     cut: CancellationToken,
     tls: Option<Arc<ServerTls>>,
 }
@@ -155,17 +159,18 @@ impl Server {
     fn accept(&self, socket: TcpStream, peer: SocketAddr) {
         let Ok(place) = Arc::clone(&self.places).try_acquire_owned() else {
             self.app.metrics.connections_cut.with_label_values(&["too_many"]).inc();
-            // Best effort, and never waited for: the socket's buffer is empty, so it fits. Who speaks TLS could not read it.
+            // Best effort, without waiting: the response fits into the empty socket buffer. A TLS client could not read
+            // it, so skip it if TLS is required.
             if self.tls.as_ref().is_none_or(|tls| tls.is_optional()) {
                 let _ = socket.try_write(TOO_MANY_CONNECTIONS);
             }
             return;
         };
-        // Who vanishes without a word, in the middle of a wait or a stream, is noticed.
+        // Keep-alive detects clients that disappear silently during a long poll or a stream.
         if let Err(error) = SockRef::from(&socket).set_tcp_keepalive(&keep_alive()) {
             tracing::debug!(%error, %peer, "failed to set TCP keep-alive");
         }
-        // Answers are small and waited for.
+        // Send responses without delay, because they are small and the client is waiting for them.
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, %peer, "failed to set TCP_NODELAY");
         }
@@ -190,7 +195,7 @@ impl Server {
         {
             tracing::warn!(
                 connections = self.connections.len(),
-                "cutting connections that did not finish in time"
+                "closing connections that did not finish in time"
             );
             self.cut.cancel();
             self.connections.wait().await;
@@ -242,7 +247,7 @@ async fn run(
             if request.uri().path() == "/v1/stream" {
                 errand.get_or_init(|| notice_lost_reader);
             }
-            // A router is always ready.
+            // A router is always ready, so there is no need to call `poll_ready`.
             let mut request = request.map(Body::new);
             request.extensions_mut().insert(Peer(peer));
             request.extensions_mut().insert(upgrade.clone());
@@ -283,7 +288,8 @@ async fn run(
             }
         }
     }
-    // A socket keeps the connection's place, and is waited for and cut with it.
+    // Run an upgraded WebSocket in this task, so that it keeps the connection's permit and shuts down like any other
+    // connection.
     if let Some(socket) = upgrade.take() {
         tokio::select! {
             () = socket => {}
@@ -292,7 +298,7 @@ async fn run(
     }
 }
 
-/// How a connection goes on after HTTP. A request that becomes a socket leaves it here.
+/// A slot in which a request that upgrades to a WebSocket leaves the future that serves the connection afterwards.
 #[derive(Clone, Default)]
 pub(crate) struct Upgrade(Arc<Mutex<Option<BoxFuture<'static, ()>>>>);
 
@@ -305,22 +311,22 @@ impl Upgrade {
         self.slot().take()
     }
 
-    /// Held for one move, never across an await.
+    /// Locks the slot. The lock is held only to move the future in or out, never across an await.
     fn slot(&self) -> MutexGuard<'_, Option<BoxFuture<'static, ()>>> {
         self.0.lock().expect("nothing panics while it holds the lock")
     }
 }
 
-/// Ends when the connection has been silent, or its head incomplete, for too long.
+/// Waits until the connection has been idle, or a request's headers incomplete, for too long. Returns the reason.
 async fn overdue(activity: &Activity, limits: &Limits) -> &'static str {
-    // A deadline that begins between two looks is noticed at most this much late.
+    // A deadline that is set between two checks is noticed at most this late.
     let look = limits.header_read_timeout / 4;
     loop {
         let now = Instant::now();
         match activity.deadline(limits) {
             Some((deadline, reason)) if deadline <= now => return reason,
             Some((deadline, _)) => tokio::time::sleep_until(deadline.min(now + look)).await,
-            // A stream may be at work for days, and is not looked at meanwhile.
+            // A request is in progress. A stream may last for days, so wait for it to end instead of polling.
             None => activity.rest().await,
         }
     }
@@ -331,7 +337,7 @@ fn protocols(limits: &Limits) -> auto::Builder<TokioExecutor> {
     builder
         .http1()
         .timer(TokioTimer::new())
-        // `Activity` does it, for silent and idle connections as well.
+        // `Activity` enforces this time-out instead, and also covers silent and idle connections.
         .header_read_timeout(None)
         .max_headers(limits.header_count_max)
         .max_buf_size(limits.header_bytes_max);

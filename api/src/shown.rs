@@ -1,4 +1,4 @@
-//! Rooms, users and locks as JSON, for lists, overviews and events. Each has the form of its type in `wire`.
+//! Renders rooms, users and locks as JSON for lists, overviews and events. The JSON matches the types in `wire`.
 
 use quorate_client::wire;
 use quorate_state_machine::{
@@ -73,8 +73,8 @@ pub(crate) fn summary(summary: Summary) -> Object {
         .optional("muted", summary.unread.muted.then_some(true))
 }
 
-/// At a time of the replicated clock. That time may be behind what the state has (an answer of another
-/// moment) or ahead of it (while there is no leader): no span is negative.
+/// Renders a lock at the time `now_ms` of the replicated clock. That time may be behind the lock's state (if the two
+/// were read at different moments) or ahead of it (while there is no leader), so durations are clamped at zero.
 pub(crate) fn lock(full: FullLock, now_ms: u64) -> Object {
     let mode = match full.sharer_count {
         0 => wire::LockMode::Exclusive,
@@ -98,9 +98,9 @@ pub(crate) fn lock(full: FullLock, now_ms: u64) -> Object {
         .optional("broken", broken)
 }
 
-/// The part of it that a refusal tells.
+/// Returns the holders and the queue of a lock, for a `lock_held` error.
 pub(crate) fn held_by(full: &FullLock, now_ms: u64) -> HeldBy {
-    let raw = |holder: Object| serde_json::from_slice::<Box<RawValue>>(&holder.end()).expect("it was written as JSON");
+    let raw = |holder: Object| serde_json::from_slice::<Box<RawValue>>(&holder.end()).expect("it was encoded as JSON");
     HeldBy {
         holders: holders(full, now_ms).map(raw).collect(),
         queue: queue(full, now_ms),
@@ -133,7 +133,7 @@ fn queue(full: &FullLock, now_ms: u64) -> Vec<wire::QueuedWaiter> {
     full.lock.queue.iter().zip(&full.modes).map(waiter).collect()
 }
 
-/// A lock that was never taken, or is forgotten.
+/// Returns the status of a lock that was never acquired, or whose state has been removed.
 pub(crate) fn unknown_lock(lock: &str) -> wire::LockStatus {
     wire::LockStatus {
         lock: lock.to_owned(),

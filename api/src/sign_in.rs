@@ -1,5 +1,5 @@
-//! How often somebody may try to sign in. A password that can be tried without end will be found; and each try
-//! takes a core for some 30 ms.
+//! Rate limits for sign-in attempts. Without them passwords could be guessed by brute force, and each attempt uses a
+//! core for about 30 ms.
 
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::num::NonZeroU32;
@@ -15,24 +15,26 @@ use crate::problem::{Kind, Problem};
 use crate::rate_limit::{Rate, RateLimiter, spread_s};
 
 pub(crate) const ROUTE: &str = "/v1/sessions";
-/// The other way: with a token for a new password.
+/// The route that sets a new password with a reset token. It is limited like a sign-in.
 pub(crate) const PASSWORD_ROUTE: &str = "/v1/users/{user}/password";
 
-/// Where people make their own accounts, if they may.
+/// The routes on which users sign up, if sign-up is open.
 pub(crate) const ACCOUNT_ROUTES: [&str; 2] = ["/v1/users", "/api/users"];
 
-/// Whether a request is of somebody who is nobody yet, and says with a secret who he is.
+/// Returns whether the request is a sign-in or a password reset. Such a request has no session and proves its identity
+/// with a secret in the body.
 pub(crate) fn is_one(route: &str, rule: Rule) -> bool {
     matches!(route, ROUTE | PASSWORD_ROUTE) && matches!(rule, Rule::Write(_))
 }
 
-/// Tries from one address for one user: ten at once for slips, then one a second. By address too, so that nobody
-/// can lock another out from elsewhere.
+/// The limit per address and user: one attempt a second, with a burst of ten for typos. The address is part of the key,
+/// so that an attacker elsewhere cannot lock a user out.
 const PER_USER: (u32, u32) = (1, 10);
-/// Tries from one address: a hundred at once, behind which many may sit, then a sixth of what one core checks.
+/// The limit per address: five attempts a second, which is a sixth of what one core can verify. The burst is 100,
+/// because many users may share an address.
 const PER_ADDRESS: (u32, u32) = (5, 100);
 
-/// Whoever opened the connection that a request came by; a router without sockets has none.
+/// The remote address of a request's connection. It is absent if the router is called without a connection.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Peer(pub(crate) SocketAddr);
 
@@ -51,10 +53,10 @@ impl SignIns {
         }
     }
 
-    /// The address that the try is counted for; 429 for one too many.
+    /// Counts a sign-in attempt and returns the address that it was counted for. Fails with 429 if a limit is exceeded.
     pub(crate) fn check(&self, parts: &Parts, user: &str) -> Result<IpAddr, Problem> {
         let address = address(parts, &self.trusted_proxies);
-        // Who is refused by his address must not fill the other table with users that he invents.
+        // Check the address first, so that a blocked address cannot fill `by_user` with invented user names.
         let by_address = self.by_address.check(&address).retry_after_s().map(spread_s);
         let by_user = || self.by_user.check(&(address, user.into())).retry_after_s();
         match by_address.or_else(by_user) {
@@ -76,7 +78,8 @@ fn rate((per_s, burst): (u32, u32)) -> Rate {
     }
 }
 
-/// Of IPv6 the network: a host has as many addresses in it as it likes.
+/// Returns the client address to count attempts for. For IPv6 this is the /64 network, because one host can use any
+/// address in it.
 pub(crate) fn address(parts: &Parts, trusted_proxies: &[IpNet]) -> IpAddr {
     let Some(Peer(peer)) = parts.extensions.get::<Peer>() else {
         return IpAddr::V6(Ipv6Addr::UNSPECIFIED);
@@ -134,7 +137,7 @@ mod tests {
         let mut user = (0..).map(|n| format!("user-{n}"));
         let mut try_from = |address: &str| sign_ins.check(&from(address), &user.next().unwrap());
         let refused = (0..2 * PER_ADDRESS.1).filter(|n| try_from(&format!("2001:db8::{n:x}")).is_err());
-        assert!(refused.count() > 0, "hosts of one network are one");
+        assert!(refused.count() > 0, "hosts of one network share a limit");
         try_from("2001:db8:0:1::1").unwrap();
         try_from("::ffff:10.0.0.1").unwrap();
     }

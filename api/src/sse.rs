@@ -1,4 +1,4 @@
-//! Server-Sent Events: how the items of a room's stream are written.
+//! Encodes the items of a room's stream as Server-Sent Events.
 
 use bytes::BytesMut;
 use quorate_client::wire;
@@ -10,7 +10,7 @@ use crate::inbox::written::FRAME_BYTES;
 use crate::time::format_ms;
 use crate::{message, shown};
 
-/// The data of every event but those of messages: the room, the revision, and what the event says beside them.
+/// The data of an event that is not about a message: the room, the revision, and the event's own fields.
 struct Notice<'a> {
     room: &'a str,
     rev: u64,
@@ -40,7 +40,7 @@ impl Serialize for Notice<'_> {
     }
 }
 
-/// One change. True when it is the room's last.
+/// Appends the event for one change. Returns `true` if the change deleted the room, which ends the stream.
 pub(crate) fn change(frames: &mut BytesMut, room: &str, change: RoomChange) -> bool {
     let RoomChange { position, body } = change;
     let is_last = matches!(&body, RoomChangeBody::Event(event) if matches!(event.body, EventBody::RoomDeleted));
@@ -50,7 +50,7 @@ pub(crate) fn change(frames: &mut BytesMut, room: &str, change: RoomChange) -> b
     is_last
 }
 
-/// The event that tells it, and its data.
+/// Returns the event name and JSON data for a change, or `None` if streams do not report it.
 pub(crate) fn told(room: &str, rev: Revision, body: RoomChangeBody) -> Option<(&'static str, Vec<u8>)> {
     Some(match body {
         RoomChangeBody::Message(message) => ("message", message::message(*message).end()),
@@ -69,7 +69,7 @@ pub(crate) fn json(data: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(data).expect("events hold only strings and numbers")
 }
 
-/// Everything up to here was delivered.
+/// Appends a bookmark, which says that everything up to `position` has been delivered.
 pub(crate) fn bookmark(frames: &mut BytesMut, room: &str, position: Position) {
     frame(
         frames,
@@ -79,7 +79,7 @@ pub(crate) fn bookmark(frames: &mut BytesMut, room: &str, position: Position) {
     );
 }
 
-/// The room is gone; found by the state rather than by an event.
+/// Appends the event for a deleted room, when the deletion was detected in the state and not from an event.
 pub(crate) fn deleted(frames: &mut BytesMut, room: &str, state: Position) {
     let notice = Notice {
         facts: vec![("deleted", Fact::Flag(true))],
@@ -88,7 +88,7 @@ pub(crate) fn deleted(frames: &mut BytesMut, room: &str, state: Position) {
     frame(frames, "room", Some(state), &notice);
 }
 
-/// The reader's position is no longer kept; he begins again with what GET says.
+/// Appends an `expired` event. The reader's position is too old to resume from, so the reader must reload with GET.
 pub(crate) fn expired(frames: &mut BytesMut, room: &str, state: Position) {
     let oldest = state.to_string();
     let notice = Notice {
@@ -98,19 +98,21 @@ pub(crate) fn expired(frames: &mut BytesMut, room: &str, state: Position) {
     frame(frames, "expired", None, &notice);
 }
 
-/// The reader was too slow; `last` is what he was sent last and can resume from, if anything.
+/// Appends a `slow_consumer` event to a room's stream. `last` is the last position sent, if any, from which the reader
+/// can resume.
 pub(crate) fn slow_consumer(frames: &mut BytesMut, room: &str, last: Option<Position>) {
     let rev = last.map_or(0, |position| position.revision.0);
     frame(frames, "slow_consumer", last, &Notice::new(room, rev));
 }
 
-/// The reader was too slow; `last` is what he was sent last and can resume from, if anything.
+/// Appends a `slow_consumer` event to a feed. `last` is the last position sent, if any, from which the reader can
+/// resume.
 pub(crate) fn feed_slow_consumer(frames: &mut BytesMut, last: Option<Position>) {
     let data = serde_json::json!({ "rev": last.map_or(0, |position| position.revision.0) });
     frame(frames, "slow_consumer", last, &data);
 }
 
-/// A comment, which readers skip.
+/// Appends a keep-alive comment, which readers ignore.
 pub(crate) fn keep_alive(frames: &mut BytesMut) {
     frames.extend_from_slice(b": keep-alive\n\n");
 }
@@ -121,19 +123,19 @@ fn frame(frames: &mut BytesMut, event: &str, id: Option<Position>, data: &impl S
 
 pub(crate) fn written_frame(frames: &mut BytesMut, event: &str, id: Option<Position>, data: &[u8]) {
     use std::fmt::Write;
-    // Otherwise the last line ends would double the buffer of a long frame.
+    // Reserve the whole frame. Otherwise the final newlines could double the buffer of a long frame.
     frames.reserve(FRAME_BYTES + data.len());
-    writeln!(frames, "event: {event}").expect("a buffer in memory grows");
+    writeln!(frames, "event: {event}").expect("writing to memory cannot fail");
     if let Some(id) = id {
-        writeln!(frames, "id: {id}").expect("a buffer in memory grows");
+        writeln!(frames, "id: {id}").expect("writing to memory cannot fail");
     }
     frames.extend_from_slice(b"data: ");
-    // JSON escapes line ends, so this is one line.
+    // JSON escapes newlines, so the data is a single line.
     frames.extend_from_slice(data);
     frames.extend_from_slice(b"\n\n");
 }
 
-/// What a stream tells of an edit: its own rev, and the message as it is by now.
+/// Returns the data of an `edit` event: the revision of the edit, and the current content of the message.
 fn edited(rev: Revision, message: Message) -> wire::Edited {
     wire::Edited {
         room: message.room,

@@ -1,5 +1,5 @@
-//! A client that does not take its answer is cut. This lies directly on the socket, below any encryption: there it shows
-//! what the other end has taken.
+//! Disconnects clients that do not read their responses. The wrapper sits directly on the TCP socket, below TLS, where
+//! it can see how many bytes the peer has accepted.
 
 use std::io;
 use std::pin::Pin;
@@ -12,20 +12,21 @@ use tokio::time::Sleep;
 
 use crate::config::WRITTEN_BYTES_MIN;
 
-/// A head and a body of together so many bytes, or fewer, are copied into one piece: that costs less than a system call
-/// that takes several.
+/// The maximum total size of a vectored write that is copied into one buffer. Up to this size, copying is cheaper than
+/// a vectored system call.
 const ONE_PIECE_BYTES_MAX: usize = 2048;
 
-/// What a request wants done to its socket, which only the connection holds. It is done once, at the next flush.
+/// A callback through which a request changes its socket, which only the connection owns. It runs once, at the next
+/// flush.
 pub(crate) type Errand<S> = Arc<OnceLock<fn(&S)>>;
 
-/// A socket that fails a write which makes too little progress for too long.
+/// A socket whose writes fail if they make too little progress for too long.
 pub(crate) struct WatchedWrites<S> {
     socket: S,
     write_stall_timeout: Duration,
-    /// Runs while something waits to be written.
+    /// The stall timer. It runs while a write is blocked.
     stall: Option<Pin<Box<Sleep>>>,
-    /// What the peer has taken in that time.
+    /// The bytes that the peer has accepted since the stall timer started.
     taken_bytes: usize,
     errand: Option<Errand<S>>,
 }
@@ -49,7 +50,7 @@ impl<S> WatchedWrites<S> {
         &self.socket
     }
 
-    /// The peer has taken so much.
+    /// Records that the peer accepted `bytes`, and stops the stall timer once it has accepted enough.
     fn took(&mut self, bytes: usize) {
         if self.stall.is_none() {
             return;
@@ -74,7 +75,7 @@ impl<S> WatchedWrites<S> {
         ready!(stall.as_mut().poll(cx));
         Poll::Ready(Err(io::Error::new(
             io::ErrorKind::TimedOut,
-            "the peer takes too little",
+            "the peer reads too slowly",
         )))
     }
 }
@@ -129,7 +130,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
         }
         let polled = Pin::new(&mut self.socket).poll_flush(cx);
         if polled.is_ready() {
-            // hyper flushes when it has written all that it had.
+            // hyper flushes only after it has written all its data, so the stall is over.
             self.nothing_waits();
         }
         self.progress(cx, polled)
@@ -145,7 +146,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedWrites<S> {
 mod tests {
     use super::*;
 
-    /// Whatever the size and number of the pieces, and however little the peer takes at once.
+    /// Covers different sizes and numbers of pieces, with a peer that accepts only a little at a time.
     #[tokio::test]
     async fn pieces_are_written_whole_and_in_order() {
         use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -157,7 +158,7 @@ mod tests {
             let whole = written.clone();
             let write = async {
                 while !written.is_empty() {
-                    // As many pieces as are left, each cut where the last write ended.
+                    // Rebuild the remaining pieces. The first one starts where the last write ended.
                     let slices: Vec<io::IoSlice<'_>> = written.chunk_by(|a, b| a == b).map(io::IoSlice::new).collect();
                     let taken = socket.write_vectored(&slices).await.unwrap();
                     written.drain(..taken);
@@ -178,7 +179,7 @@ mod tests {
         let mut socket = WatchedWrites::new(ours, Duration::from_millis(10));
         socket.write_all(&[0; 16]).await.unwrap();
         let stalled = tokio::time::timeout(Duration::from_secs(20), socket.write_all(&[0; 1])).await;
-        let error = stalled.expect("it fails in time").unwrap_err();
+        let error = stalled.expect("the write fails before the time-out").unwrap_err();
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);
     }
 
@@ -198,7 +199,7 @@ mod tests {
         let all = vec![0; WRITTEN_BYTES_MIN];
         tokio::select! {
             written = socket.write_all(&all) => assert_eq!(written.unwrap_err().kind(), io::ErrorKind::TimedOut),
-            () = slow => unreachable!("it reads for ever"),
+            () = slow => unreachable!("the reader never stops"),
         }
     }
 
@@ -211,7 +212,7 @@ mod tests {
         let (written, read) = tokio::join!(socket.write_all(&[0; 32]), theirs.read_exact(&mut piece));
         written.unwrap();
         read.unwrap();
-        assert!(socket.stall.is_some(), "it had to wait once");
+        assert!(socket.stall.is_some(), "the write was blocked once");
         socket.flush().await.unwrap();
         assert!(socket.stall.is_none());
     }

@@ -1,5 +1,6 @@
-//! An operation of a transaction, which is called a step here. It is handled as if it came alone, so its checks and its
-//! answer are the usual ones. Only its `write` differs: that hands the command to the transaction, and waits there.
+//! Runs one operation of a transaction, called a step. A step uses the operation's normal handler, so its checks and
+//! response are the same as for a separate request. Only `write` differs: it passes the command to the transaction and
+//! waits for the outcome.
 
 use std::sync::{Arc, Mutex};
 
@@ -23,15 +24,15 @@ use crate::request::Call;
 type Handling = BoxFuture<'static, Result<Response, Problem>>;
 type Outcome = Result<Committed<Done>, Problem>;
 
-/// A route that may be a step.
+/// A route that may be used in a transaction.
 pub(crate) struct Route {
     operation: Arc<Operation>,
     handler: Box<dyn Fn(Call) -> Handling + Send + Sync>,
 }
 
-/// The handler's end of the way to its transaction.
+/// The handler's end of the channel to its transaction.
 pub(crate) struct Step {
-    /// Held to take it out, never across an await.
+    /// Locked only to take the sender out, never across an await.
     way: Mutex<Option<oneshot::Sender<Handed>>>,
 }
 
@@ -40,7 +41,7 @@ struct Handed {
     outcome: oneshot::Sender<Outcome>,
 }
 
-/// A handler that has handed over its command. Dropping it ends the handler.
+/// A handler that has passed its command to the transaction and waits for the outcome. Dropping it cancels the handler.
 pub(crate) struct Paused {
     handling: Handling,
     outcome: oneshot::Sender<Outcome>,
@@ -67,7 +68,8 @@ impl Route {
                 .all(|(own, given)| own == given || own.starts_with('{'))
     }
 
-    /// The request as it would come alone from the transaction's caller, without key and conditions.
+    /// Builds the step's request as if the transaction's caller had sent it separately, without an idempotency key or
+    /// conditions.
     fn call(
         &self,
         whole: &Call,
@@ -102,14 +104,14 @@ impl Route {
     }
 }
 
-/// Runs the handler of one operation until it has its command. Nothing is proposed yet.
+/// Runs the handler of one operation until it produces its command. Nothing is proposed yet.
 pub(crate) async fn begin(
     routes: &[Route],
     whole: &Call,
     operation: TxnOperation,
 ) -> Result<(Command, Paused), Problem> {
     let (method, path, body) = (operation.method.as_str(), &operation.path, operation.body);
-    // The parser would drop a fragment without a word.
+    // Compare the result with the input, because the parser would silently drop a fragment.
     let target = path
         .parse::<PathAndQuery>()
         .ok()
@@ -117,7 +119,7 @@ pub(crate) async fn begin(
     let target = target.ok_or_else(|| Problem::bad_request("path must be percent-encoded, as in a URL"))?;
     let route = routes.iter().find(|route| route.fits(method, target.path()));
     let route =
-        route.ok_or_else(|| Problem::bad_request(format!("a transaction cannot have {method} of this path")))?;
+        route.ok_or_else(|| Problem::bad_request(format!("{method} on this path is not allowed in a transaction")))?;
     let (way, handed) = oneshot::channel();
     let step = Step {
         way: Mutex::new(Some(way)),
@@ -134,7 +136,7 @@ pub(crate) async fn begin(
 }
 
 impl Paused {
-    /// What the operation would have answered alone with this outcome.
+    /// Resumes the handler with `outcome` and returns the operation's response.
     pub(crate) async fn finish(self, outcome: Outcome) -> Result<Response, Problem> {
         self.outcome.send(outcome).map_err(|_| defect())?;
         self.handling.await
@@ -152,10 +154,10 @@ impl Step {
 }
 
 impl Call {
-    /// Refuses `what` in a transaction.
+    /// Fails with 400 if this call is a step of a transaction. `what` names the feature that is not allowed there.
     pub(crate) fn only_alone(&self, what: &str) -> Result<(), Problem> {
         match self.step {
-            Some(_) => Err(Problem::bad_request(format!("a transaction cannot have {what}"))),
+            Some(_) => Err(Problem::bad_request(format!("{what} is not allowed in a transaction"))),
             None => Ok(()),
         }
     }

@@ -1,9 +1,9 @@
-//! Times on the wire: RFC 3339, UTC, milliseconds. Inside: milliseconds since 1970.
+//! Converts between internal times (milliseconds since 1970) and API times (RFC 3339 in UTC, with milliseconds).
 
 use jiff::Timestamp;
 use jiff::tz::Offset;
 
-/// `2026-01-31T12:00:00.000Z`. What lies beyond the year 9999 is shown as its last moment.
+/// A time formatted like `2026-01-31T12:00:00.000Z`. Times beyond jiff's maximum, in the year 9999, are clamped.
 pub(crate) struct Rfc3339([u8; 24]);
 
 impl Rfc3339 {
@@ -13,7 +13,7 @@ impl Rfc3339 {
             .and_then(|ms| Timestamp::from_millisecond(ms).ok())
             .unwrap_or(Timestamp::MAX);
         let time = Offset::UTC.to_datetime(timestamp);
-        // jiff finds the numbers; its text would take four times as long as that.
+        // Format the digits by hand, because jiff's formatting takes four times as long as its date conversion.
         let mut text = *b"0000-00-00T00:00:00.000Z";
         let mut number = |place: usize, digits: usize, mut number: i16| {
             for digit in text[place..place + digits].iter_mut().rev() {
@@ -36,17 +36,17 @@ impl Rfc3339 {
     }
 
     pub(crate) fn as_str(&self) -> &str {
-        std::str::from_utf8(&self.0).expect("digits and signs are ASCII")
+        std::str::from_utf8(&self.0).expect("digits and punctuation are ASCII")
     }
 }
 
-/// The same as a string of its own.
+/// Formats milliseconds since 1970 as an RFC 3339 string.
 pub(crate) fn format_ms(ms: u64) -> String {
     Rfc3339::of_ms(ms).as_str().to_owned()
 }
 
-/// RFC 3339 with any offset, to milliseconds since 1970 (negative before); finer digits are cut
-/// off. None for anything else: jiff alone would take more forms than the contract names.
+/// Parses an RFC 3339 time with any offset into milliseconds since 1970 (negative for earlier times). Digits beyond
+/// milliseconds are dropped. Returns `None` for any other format, including those that only jiff accepts.
 pub(crate) fn parse_ms(text: &str) -> Option<i64> {
     if !is_rfc3339(text.as_bytes()) {
         return None;
@@ -56,7 +56,7 @@ pub(crate) fn parse_ms(text: &str) -> Option<i64> {
         .map(|timestamp| timestamp.as_millisecond())
 }
 
-/// `YYYY-MM-DDTHH:MM:SS[.digits](Z|±HH:MM)`; the ranges of the numbers are jiff's to check.
+/// Returns whether `text` has the form `YYYY-MM-DDTHH:MM:SS[.digits](Z|±HH:MM)`. jiff checks the ranges later.
 fn is_rfc3339(text: &[u8]) -> bool {
     let matches = |text: &[u8], pattern: &[u8]| {
         text.len() == pattern.len()
@@ -94,7 +94,7 @@ mod tests {
         assert!(format_ms(u64::MAX).starts_with("9999-12-31T") || format_ms(u64::MAX).starts_with("9999-12-30T"));
     }
 
-    /// jiff's own text is what it has to be.
+    /// The hand-written formatting must produce the same text as jiff.
     #[test]
     fn any_time_is_written_as_the_library_writes_it() {
         let by_jiff = |ms: u64| {
@@ -104,7 +104,7 @@ mod tests {
             format!("{:.3}", timestamp.unwrap_or(Timestamp::MAX))
         };
         let day = 86_400_000;
-        // Every day of four centuries, and moments around its ends; then ever larger steps up to the end of time.
+        // Test several moments of every day in four centuries, then growing steps up to the maximum time.
         let days = (0..400 * 366).flat_map(|n| [0, 1, 999, 59_999, 3_599_999, day - 1].map(|ms| n * day + ms));
         let steps = (0..64).flat_map(|bit| (0..50).map(move |n: u64| (1_u64 << bit).wrapping_mul(2 * n + 1)));
         let last = u64::try_from(Timestamp::MAX.as_millisecond()).unwrap();

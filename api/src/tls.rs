@@ -1,11 +1,11 @@
-//! TLS: certificates out of files that may change, and the encrypted side of the client port. What nodes do among
-//! themselves builds on the same files (`raft-node/src/peers/tls.rs`).
+//! TLS for the client port, with certificates that are reloaded when their files change. TLS between nodes builds on
+//! the same modules (`raft-node/src/peers/tls.rs`).
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | `certificate` | a certificate with its key, and what it says of itself |
-//! | `live` | what was made of files, made again when they change |
-//! | `door` | the handshake with a client |
+//! | `certificate` | parses and checks a certificate and its key |
+//! | `live` | reloads a value when its files change |
+//! | `door` | performs the handshake with a client |
 
 mod certificate;
 mod door;
@@ -21,21 +21,21 @@ pub use certificate::{Facts, certified, check_host, facts, facts_of_chain, for_c
 pub use door::ServerTls;
 pub use live::{ENDS_SOON_S, Live, Made};
 
-/// How a connection begins that is to be encrypted: the record of a handshake. Neither HTTP nor what nodes speak
-/// begins so.
+/// The first byte of a TLS connection, which marks a handshake record. Neither HTTP nor the peer protocol starts with
+/// this byte.
 pub const FIRST_BYTE: u8 = 0x16;
 
-/// How long a connection is kept that was refused, so that the other side can read why.
+/// How long a refused connection stays open, so that the other side can read the reason.
 const PART_WITHIN: Duration = Duration::from_secs(1);
 
-/// A certificate, and its key.
+/// The paths of a certificate file and its key file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyFiles {
     pub cert: PathBuf,
     pub key: PathBuf,
 }
 
-/// What operators see of certificates, by port: `client` or `peer`.
+/// The TLS metrics, labelled by port: `client` or `peer`.
 #[derive(Debug, Clone)]
 pub struct TlsMetrics {
     expires: IntGaugeVec,
@@ -47,23 +47,23 @@ pub struct TlsMetrics {
 
 impl TlsMetrics {
     /// # Panics
-    /// When the registry has them already.
+    /// Panics if the registry already has these metrics.
     pub fn new(registry: &Registry) -> Self {
         let gauge = |name: &str, help: &str| {
             let gauge = IntGaugeVec::new(Opts::new(name, help), &["port"]).expect("the names are valid");
             registry
                 .register(Box::new(gauge.clone()))
-                .expect("a registry serves one node");
+                .expect("each node has its own registry");
             gauge
         };
         let plain = Opts::new(
             "quorate_tls_plain_connections_total",
-            "Connections without TLS that --tls-optional let through.",
+            "Connections without TLS that were accepted because of --tls-optional.",
         );
         let plain = IntCounterVec::new(plain, &["port"]).expect("the names are valid");
         registry
             .register(Box::new(plain.clone()))
-            .expect("a registry serves one node");
+            .expect("each node has its own registry");
         Self {
             expires: gauge(
                 "quorate_tls_certificate_expires_timestamp_seconds",
@@ -71,41 +71,41 @@ impl TlsMetrics {
             ),
             rejected: gauge(
                 "quorate_tls_files_rejected",
-                "1: the certificate's files have changed and cannot be used; the node goes on with the earlier ones.",
+                "1 if the certificate files have changed but are unusable, so that the node still uses the old ones.",
             ),
             authorities: gauge(
                 "quorate_tls_authorities",
-                "How many authorities (CAs) the node trusts: more than usual while the authority is changed.",
+                "Number of certificate authorities (CAs) that the node trusts. Higher than usual during a CA rotation.",
             ),
             authorities_digest: gauge(
                 "quorate_tls_authorities_digest",
-                "A digest of the authorities (CAs) that the node trusts. It is the same on nodes that trust the same ones.",
+                "Digest of the certificate authorities (CAs) that the node trusts. Equal on nodes with the same CAs.",
             ),
             plain,
         }
     }
 
-    /// The node now trusts so many authorities on this port.
+    /// Records the number and the digest of the certificate authorities that the node trusts on this port.
     pub fn set_authorities(&self, port: &str, count: usize, digest: u32) {
         let count = i64::try_from(count).unwrap_or(i64::MAX);
         self.authorities.with_label_values(&[port]).set(count);
         self.authorities_digest.with_label_values(&[port]).set(digest.into());
     }
 
-    /// A connection came about without TLS, which is permitted for now.
+    /// Counts a connection that was accepted without TLS because TLS is optional.
     pub fn count_plain(&self, port: &str) {
         self.plain.with_label_values(&[port]).inc();
     }
 }
 
-/// Ends a refused connection in such a way that the other side can read what was written to it last: a socket that is
-/// closed with something unread takes that back.
+/// Closes a refused connection so that the other side can still read the last bytes written to it. The input is drained
+/// first, because closing a socket with unread input resets the connection and may discard those bytes.
 pub async fn part(mut io: impl AsyncRead + AsyncWrite + Unpin) {
     let parting = async {
         let _ = io.shutdown().await;
         let mut unread = [0; 1024];
         while io.read(&mut unread).await.is_ok_and(|bytes| bytes > 0) {}
     };
-    // Whoever goes on sending is cut.
+    // Drop the connection if the other side keeps sending.
     let _ = tokio::time::timeout(PART_WITHIN, parting).await;
 }

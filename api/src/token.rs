@@ -1,5 +1,5 @@
-//! Bearer tokens. A token is told once, to whoever signed in; what the log, the state and this node's memory
-//! hold of it is its hash. A token has 256 bits of chance, so a fast hash is enough: nobody can try them all.
+//! Bearer tokens. A token is shown only once, to the caller that signed in. The log, the state and the node's memory
+//! hold only its hash. A token has 256 random bits and cannot be guessed, so a fast hash is enough.
 
 use std::sync::Arc;
 
@@ -8,23 +8,23 @@ use blake2::{Blake2b256, Digest};
 use quorate_state_machine::TokenHash;
 use tokio::sync::watch;
 
-/// Says what it is, to people and to programs that look for secrets where none should be.
+/// The prefix that identifies a session token to people and to secret scanners.
 const PREFIX: &str = "qst_";
 const PASSWORD_PREFIX: &str = "qpt_";
 const INCOMING_PREFIX: &str = "qih_";
 const BYTES: usize = 32;
 
-/// A new session's token, as its holder keeps it.
+/// Generates a session token.
 pub(crate) fn new() -> String {
     with_prefix(PREFIX)
 }
 
-/// A token to set a new password with.
+/// Generates a password reset token.
 pub(crate) fn for_password() -> String {
     with_prefix(PASSWORD_PREFIX)
 }
 
-/// The token in the URL of an incoming hook.
+/// Generates the token for the URL of an incoming hook.
 pub(crate) fn for_incoming() -> String {
     with_prefix(INCOMING_PREFIX)
 }
@@ -35,19 +35,19 @@ fn with_prefix(prefix: &str) -> String {
     format!("{prefix}{hex}")
 }
 
-/// Whether it can be a session's token: nobody else needs to be asked about one that cannot.
+/// Returns whether `token` has the format of a session token. Other strings can be rejected without a lookup.
 pub(crate) fn has_form(token: &str) -> bool {
     token
         .strip_prefix(PREFIX)
         .is_some_and(|hex| hex.len() == 2 * BYTES && hex.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f')))
 }
 
-/// What the log and the state know it by.
+/// Returns the hash that identifies the token in the log and the state.
 pub(crate) fn hash(token: &str) -> TokenHash {
     TokenHash(Blake2b256::digest(token).into())
 }
 
-/// Stands for these words, which neither can be read from it nor meet others in it.
+/// Returns a hex digest of `words`. It does not reveal the words, and different lists give different digests.
 pub(crate) fn hex_of(words: &[&str]) -> String {
     let mut hash = Blake2b256::new();
     for word in words {
@@ -57,30 +57,30 @@ pub(crate) fn hex_of(words: &[&str]) -> String {
     hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The administrator's token, the same on all nodes. It is no session: it is in no log and never expires. While the node
-/// serves, [`RootToken::accept_only`] lets other tokens count beside it or in its place.
+/// The administrator's token, which is the same on all nodes. Unlike a session token, it is not in the log and never
+/// expires. [`RootToken::accept_only`] adds or replaces accepted tokens while the node runs.
 #[derive(Clone)]
 pub struct RootToken {
     text: String,
     hash: CtOutput<Blake2b256>,
-    /// The hashes of the tokens that count now. All clones share them.
+    /// The hashes of the currently accepted tokens, shared by all clones.
     accepted: Arc<watch::Sender<Vec<CtOutput<Blake2b256>>>>,
 }
 
-/// Visible characters of a root token: as much chance as a session's, in base64.
+/// The minimum length of a root token, in visible ASCII characters. 32 random base64 characters hold 192 bits.
 pub const ROOT_TOKEN_CHARS_MIN: usize = 32;
 const ROOT_TOKEN_CHARS_MAX: usize = 1024;
 
 impl RootToken {
     /// # Errors
-    /// In words for the operator, without the token.
+    /// Fails if the length or the characters are invalid. The message is for the operator and omits the token.
     pub fn new(text: &str) -> Result<Self, String> {
         if !text.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err("the root token must be visible ASCII characters on one line".to_owned());
         }
         if !(ROOT_TOKEN_CHARS_MIN..=ROOT_TOKEN_CHARS_MAX).contains(&text.len()) {
             return Err(format!(
-                "the root token has {} characters, not {ROOT_TOKEN_CHARS_MIN} to {ROOT_TOKEN_CHARS_MAX}",
+                "the root token has {} characters, but must have {ROOT_TOKEN_CHARS_MIN} to {ROOT_TOKEN_CHARS_MAX}",
                 text.len()
             ));
         }
@@ -92,24 +92,24 @@ impl RootToken {
         })
     }
 
-    /// The text that it was made with, for a node that asks another one as root when it starts.
+    /// Returns the token that this value was created with. A starting node uses it to call another node as root.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// From now on exactly these tokens count, for this value and all its clones.
+    /// Replaces the set of accepted tokens, for this value and all its clones.
     pub fn accept_only(&self, tokens: &[RootToken]) {
         self.accepted
             .send_replace(tokens.iter().map(|token| token.hash.clone()).collect());
     }
 
-    /// Whether this token counts now. The time that it takes says nothing about the tokens that count.
+    /// Returns whether `token` is currently accepted. The running time reveals nothing about the accepted tokens.
     pub fn accepts(&self, token: &str) -> bool {
         let hash = CtOutput::new(Blake2b256::digest(token));
         self.accepted.borrow().contains(&hash)
     }
 
-    /// Ends when this token does not count any more. It ends what was opened with the token, such as a stream.
+    /// Waits until `token` stops being accepted. Used to close streams and sockets that were opened with it.
     pub fn withdrawn(&self, token: &str) -> impl Future<Output = ()> + Send + use<> {
         let (hash, accepted) = (CtOutput::new(Blake2b256::digest(token)), Arc::clone(&self.accepted));
         async move {
@@ -155,7 +155,7 @@ mod tests {
         }
     }
 
-    /// Golden: with another hash every token that was given out would be a bad one.
+    /// Changing the hash function would invalidate every token that has been issued.
     #[test]
     fn the_hash_never_changes() {
         let token = format!("qst_{}", "00".repeat(32));

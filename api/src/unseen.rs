@@ -1,4 +1,4 @@
-//! Characters that nobody sees: with one of them a name looks like somebody else's.
+//! Detects invisible characters, which can make a name look like another user's name.
 
 use std::str::Chars;
 
@@ -6,14 +6,14 @@ use icu_properties::CodePointSetData;
 use icu_properties::props::{BinaryProperty, DefaultIgnorableCodePoint, Emoji, ExtendedPictographic, Ideographic};
 use unicode_normalization::char::{canonical_combining_class, is_combining_mark};
 
-/// The combining class of the signs that take a letter's vowel away.
+/// The combining class of viramas, the signs that remove a letter's inherent vowel.
 const VIRAMA: u8 = 9;
 const KEYCAP: char = '\u{20e3}';
 const BLACK_FLAG: char = '\u{1f3f4}';
 const END_OF_TAGS: char = '\u{e007f}';
 
-/// Each character, and whether it is one that nobody sees and that does not belong where it stands. Without those the
-/// text has none.
+/// Yields each character with a flag that is `true` if the character is invisible and not legitimate in its context.
+/// Removing the flagged characters leaves a text in which none is flagged.
 pub fn characters(text: &str) -> impl Iterator<Item = (char, bool)> {
     let mut before = None;
     let mut rest = text.chars();
@@ -27,20 +27,22 @@ pub fn characters(text: &str) -> impl Iterator<Item = (char, bool)> {
     })
 }
 
-/// Also marks of direction. Braille's blank, a musical note without a head, and annotations have no such property.
+/// Returns whether `c` is invisible. `DefaultIgnorableCodePoint` covers most cases, including direction marks, but not
+/// the Braille blank, the null notehead or the annotation characters.
 fn is_invisible(c: char) -> bool {
     !c.is_ascii()
         && (is::<DefaultIgnorableCodePoint>(c) || matches!(c, '\u{2800}' | '\u{1d159}' | '\u{fff9}'..='\u{fffb}'))
 }
 
-/// Some scripts and emoji are written with such characters: there they change what is seen.
+/// Returns whether the invisible character `c` is legitimate here. Some scripts and emoji need such characters, because
+/// they change how the text is displayed.
 fn belongs(before: Option<char>, c: char, mut rest: Chars<'_>) -> bool {
     let Some(before) = before else {
         return false;
     };
     let after = rest.clone().next();
     match c {
-        // Joiners, in Persian or Hindi; behind a virama they also end words (RFC 5892, appendix A).
+        // Joiners, as used in Persian or Hindi. After a virama they may also end a word (RFC 5892, appendix A).
         '\u{200c}' | '\u{200d}' => {
             let in_word = is_of_word(before) && after.is_some_and(is_of_word);
             let in_emoji = c == '\u{200d}' && is_of_emoji(before) && after.is_some_and(is::<ExtendedPictographic>);
@@ -48,10 +50,10 @@ fn belongs(before: Option<char>, c: char, mut rest: Chars<'_>) -> bool {
         }
         '\u{fe0e}' | '\u{fe0f}' if before.is_ascii() => after == Some(KEYCAP),
         '\u{fe0e}' | '\u{fe0f}' if is::<Emoji>(before) => true,
-        // Chosen forms of Chinese characters, as in Japanese names, and of Mongolian letters.
+        // Variation selectors for Chinese characters, as in Japanese names, and for Mongolian letters.
         '\u{fe00}'..='\u{fe0f}' | '\u{e0100}'..='\u{e01ef}' => is::<Ideographic>(before),
         '\u{180b}'..='\u{180f}' => matches!(before, '\u{1820}'..='\u{18aa}'),
-        // The flags of England, Scotland and Wales.
+        // Tag characters, as in the flags of England, Scotland and Wales.
         END_OF_TAGS => is_tag(before),
         c if is_tag(c) => (before == BLACK_FLAG || is_tag(before)) && rest.find(|c| !is_tag(*c)) == Some(END_OF_TAGS),
         _ => false,
@@ -90,7 +92,7 @@ mod tests {
             "張三",
             "می\u{200c}خواهم",
             "श\u{94d}\u{200d}र",
-            // Ends with a joiner, as older Malayalam is written.
+            // Ends with a joiner, as in older Malayalam spelling.
             "മോഹന\u{d4d}\u{200d}",
             "❤\u{fe0f}",
             "👩\u{200d}🚀",
@@ -98,7 +100,7 @@ mod tests {
             "🏳\u{fe0f}\u{200d}🌈",
             "1\u{fe0f}\u{20e3}",
             "🏴\u{e0067}\u{e0062}\u{e0065}\u{e006e}\u{e0067}\u{e007f}",
-            // A form of the character that a family writes.
+            // A variant of a character, as used in a family name.
             "葛\u{e0100}城",
             "ᠠ\u{180b}",
         ] {
@@ -134,7 +136,7 @@ mod tests {
         for name in ["kim\u{200d}", "\u{200c}kim", "7\u{200d}7", "1\u{fe0f}", "😀\u{200c}"] {
             assert_eq!(unseen(name).chars().count(), 1, "{}", name.escape_unicode());
         }
-        // One joiner too many, and a flag's tags without their end.
+        // One joiner too many, and a flag whose tags lack the terminator.
         assert_eq!(unseen("k\u{200d}\u{200d}m").chars().count(), 1);
         assert_eq!(unseen("🏴\u{e0067}\u{e0062}").chars().count(), 2);
     }

@@ -1,5 +1,5 @@
-//! Waiting for a lock, on the node that was asked: the wait itself is in the log, and the leader ends it;
-//! here somebody watches what becomes of it, and gives it up when nobody wants to hear of it any more.
+//! Tracks a wait for a lock on the node that received the request. The wait itself is replicated, and the leader ends
+//! it. This module watches for the outcome, and abandons the wait if the client disconnects.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,35 +15,35 @@ use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 use crate::request::Call;
 use crate::revocation::revoked;
 
-/// A node that cannot say just now what became of a wait is asked again after this.
+/// The delay before retrying a failed read or write of a wait.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
-/// How long the node tries to give a waiter up. There is a leader again long before; without one the wait
-/// ends at its deadline, and what is granted meanwhile by its ttl.
+/// How long the node keeps trying to abandon a wait. A new leader is normally elected much sooner. If all attempts
+/// fail, the wait ends at its deadline, and a lock granted in the meantime expires after its ttl.
 const GIVE_UP_WITHIN: Duration = Duration::from_secs(10);
-/// How long one proposal of that may take.
+/// The time-out of a single attempt to abandon a wait.
 const GIVE_UP_ATTEMPT: Duration = Duration::from_secs(2);
-/// Who has heard "unknown" and has a key comes back under it, and then the request is that attempt's. So long
-/// he has for it.
+/// The delay before abandoning a wait whose outcome was reported as unknown, if the request has an idempotency key. A
+/// retry with that key within this time takes over the wait.
 const KEY_GRACE: Duration = Duration::from_secs(2);
 
-/// A request that was forwarded is proposed at the leader within its own time, or a little later if it lay in
-/// a buffer; a leader that stands still for longer than this leads no more.
+/// How long after its deadline a forwarded request may still reach the log, for example because it was delayed in a
+/// buffer. A leader that stalls for longer than this loses its leadership.
 const ON_ITS_WAY: Duration = Duration::from_secs(2);
 
-/// Whoever asks for a lock on this node. Dropped before he has an answer, because his connection was closed,
-/// he is given up. That never hurts somebody else: a wait that was asked for again under the same key is nobody's
-/// to give up.
+/// A request for a lock on this node. If it is dropped before the client has a response, because the connection closed,
+/// the wait is abandoned. This never affects a retry: a wait that was requested again with the same idempotency key
+/// cannot be abandoned.
 pub(crate) struct Waiter {
     app: Arc<App>,
     lock: String,
     id: WaiterId,
     request_id: String,
     has_key: bool,
-    /// Since when he waits, once that is known.
+    /// The revision at which the wait began, once it is known.
     since: Option<Revision>,
-    /// Until then his request may still be on its way to the log.
+    /// The time until which the request may still reach the log.
     on_its_way_until: Instant,
-    /// He has no answer yet.
+    /// Whether the client has no response yet.
     waits: bool,
 }
 
@@ -65,24 +65,27 @@ impl Waiter {
         self.id
     }
 
-    /// The log has him.
+    /// Records the revision at which the wait began.
     pub(crate) fn waits_since(&mut self, since: Revision) {
         self.since = Some(since);
     }
 
-    /// He hears what was decided.
+    /// Records that the client gets a definite response, so the wait need not be abandoned.
     pub(crate) fn answered(mut self) {
         self.waits = false;
     }
 
-    /// He hears that the outcome is unknown.
+    /// Records that the client is told that the outcome is unknown. Abandons the wait, after a grace period if the
+    /// request has an idempotency key.
     pub(crate) fn unsettled(mut self) {
         self.waits = false;
         self.give_up_after(if self.has_key { KEY_GRACE } else { Duration::ZERO });
     }
 
-    /// He hears that the node goes down. With a key he can go on waiting at another node, in his place of the
-    /// queue, so he is left to the leader, which drops those who waited at a node that is gone.
+    /// Records that the client is told that the node is shutting down.
+    ///
+    /// With an idempotency key, the client can continue on another node and keep its place in the queue, so the wait is
+    /// not abandoned. The leader eventually drops the remaining waiters of a node that is gone.
     pub(crate) fn node_goes(mut self) {
         self.waits = false;
         if !self.has_key {
@@ -90,9 +93,10 @@ impl Waiter {
         }
     }
 
-    /// In a task of its own, at most one for each request, which ends within some seconds.
+    /// Abandons the wait after `grace`, in a separate task. Each request spawns at most one, and it ends within
+    /// seconds.
     fn give_up_after(&self, grace: Duration) {
-        // Without a runtime the process is ending.
+        // If there is no runtime, the process is exiting.
         let Ok(runtime) = tokio::runtime::Handle::try_current() else {
             return;
         };
@@ -109,7 +113,8 @@ impl Waiter {
             }
             .into(),
         };
-        // What was not known to be in the log may come there later than this, by another connection's way.
+        // A request that is not known to be in the log may still arrive there later, over another connection. In that
+        // case abandon it a second time, once it can no longer be in transit.
         let again_at = self.since.is_none().then_some(self.on_its_way_until);
         let app = Arc::clone(&self.app);
         runtime.spawn(async move {
@@ -133,7 +138,8 @@ impl Drop for Waiter {
     }
 }
 
-/// Proposes until it is decided: to give up twice, or somebody who never waited, changes nothing.
+/// Proposes the abandon command until it succeeds or times out. Retrying is safe, because abandoning a wait twice, or
+/// one that never existed, changes nothing.
 async fn give_up(app: &App, envelope: Envelope) {
     let until = Instant::now() + GIVE_UP_WITHIN;
     loop {
@@ -144,14 +150,14 @@ async fn give_up(app: &App, envelope: Envelope) {
         let proposed = app.replica.write(envelope.clone(), options);
         let error = match tokio::time::timeout_at(latest(options.deadline), proposed).await {
             Ok(Ok(_)) => return,
-            // The leader drops whoever waited at a node that is gone.
+            // The leader drops the waiters of a node that is gone.
             Ok(Err(ReplicaError::ShuttingDown)) => return,
             Ok(Err(error)) => error.to_string(),
-            Err(_) => "no answer in time".to_owned(),
+            Err(_) => "timed out".to_owned(),
         };
         if Instant::now() + RETRY_AFTER >= until {
             let request_id = &envelope.request_id;
-            tracing::warn!(%error, request_id, "failed to give up somebody who waited for a lock");
+            tracing::warn!(%error, request_id, "failed to abandon a wait for a lock");
             return;
         }
         tokio::time::sleep(RETRY_AFTER).await;
@@ -162,26 +168,26 @@ async fn give_up(app: &App, envelope: Envelope) {
 pub(crate) enum Ended {
     Decided {
         wait: Decided,
-        /// The state that says so.
+        /// The position of the state in which the outcome was read.
         position: Position,
     },
-    /// Nobody has said in time.
+    /// The outcome was not known by the deadline.
     OutOfTime,
     ShuttingDown,
-    /// The session with which he asked has ended.
+    /// The session that made the request has ended.
     Revoked,
 }
 
 pub(crate) enum Decided {
     Granted {
         token: u64,
-        /// On the replicated clock.
+        /// The expiry time on the replicated clock.
         expires_ms: u64,
     },
     Over,
 }
 
-/// Follows a wait that the state has had since `position`, until it has ended.
+/// Watches a wait until it ends. The wait must exist in the state at `position`.
 pub(crate) async fn follow(
     app: &Arc<App>,
     caller: &Caller,
@@ -194,12 +200,12 @@ pub(crate) async fn follow(
     let mut revoked = revoked(app, caller);
     let mut hints = app.replica.watch(Topic::Lock(lock));
     loop {
-        // Before the query: what happens after it wakes us, what happened before is found by it.
+        // Reset the hint before the query. The query sees earlier changes, and later changes wake this task.
         hints.mark_unchanged();
         let options = ReadOptions {
             deadline: deadline.min(Instant::now() + app.limits.request_timeout),
-            // A waiter is granted or given up in one entry, so this node's own state is enough once it has
-            // seen him wait.
+            // A wait is granted or dropped by a single log entry, so a local read is enough once this node's state
+            // contains the wait.
             level: Level::Local,
             min_position: Some(position),
         };
@@ -219,7 +225,7 @@ pub(crate) async fn follow(
                         expires_ms,
                     }),
                     Ok(LockWait::Over) => Some(Decided::Over),
-                    // Root asked what any state can answer.
+                    // Not expected, because this query is never refused for root.
                     Err(_) => return Ended::OutOfTime,
                 };
                 if let Some(wait) = wait {

@@ -1,5 +1,5 @@
-//! Following one thing whose present state is all that matters: a lock, an election, a service. Nothing is queued: after a
-//! hint the state is read again, so a reader may miss states in between, but never the last one.
+//! Watches an object of which only the current state matters: a lock, an election or a service. Nothing is queued. The
+//! state is read again after each change hint, so a reader may miss intermediate states, but never the latest.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -22,14 +22,14 @@ use crate::reply::{self, With};
 use crate::request::{Call, ReadIntent, deadline_within};
 use crate::sse;
 
-/// What the document says of such a stream.
-pub(crate) const ABOUT: &str = "Server-Sent Events: the present state at once, and again after each change. States in between \
-                                may be left out. A comment every 10 s says that the last event is still true.";
+/// The OpenAPI description of such a stream.
+pub(crate) const ABOUT: &str = "Server-Sent Events. Sends the current state at once, and again after each change. \
+    Intermediate states may be skipped. A comment every 10 s confirms that the last event is still current.";
 
-/// How long a stream waits after the node was unable to answer.
+/// The delay before a stream retries a read that the node could not serve.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
-/// Hints about a topic. It must be made before the first read, so that no change falls between the two.
+/// Receives hints that a topic has changed. Create it before the first read, so that no change is missed.
 pub(crate) struct Watch {
     hints: watch::Receiver<u64>,
     end: BoxFuture<'static, ()>,
@@ -39,7 +39,7 @@ pub(crate) struct Watch {
 pub(crate) enum Woken {
     Hint,
     Time,
-    /// The node stops, or the caller's session has ended.
+    /// The node is shutting down, or the caller's session has ended.
     End,
 }
 
@@ -53,7 +53,7 @@ impl Watch {
         }
     }
 
-    /// Must not be called again after [`Woken::End`].
+    /// Waits for a hint, the time `until`, or the end. Must not be called again after [`Woken::End`].
     pub(crate) async fn wait(&mut self, until: Instant) -> Woken {
         tokio::select! {
             biased;
@@ -64,19 +64,19 @@ impl Watch {
     }
 }
 
-/// What a stream follows.
+/// The object that a stream watches.
 pub(crate) struct Subject<Q: Ask> {
     pub(crate) topic: Topic,
     pub(crate) question: Q,
-    /// The name of its events.
+    /// The name of the stream's events.
     pub(crate) event: &'static str,
-    /// The revision of an answer, and its JSON at a time of the replicated clock.
+    /// Returns the revision and the JSON of a query result, given the time on the replicated clock.
     pub(crate) shown: fn(Q::Answer, u64) -> (u64, Vec<u8>),
-    /// The JSON for as long as the question finds nothing. None: it always finds something.
+    /// The JSON to send while the object does not exist. `None` if the query always finds it.
     pub(crate) absent: Option<Vec<u8>>,
 }
 
-/// Server-Sent Events: the present state at once, and again whenever it has another revision.
+/// Streams the subject as Server-Sent Events: the current state at once, and again whenever its revision changes.
 pub(crate) async fn stream<Q>(call: &Call, intent: ReadIntent, subject: Subject<Q>) -> Result<Response, Problem>
 where
     Q: Ask + Clone + Send + Sync + 'static,
@@ -104,7 +104,7 @@ where
     };
     tokio::spawn(async move {
         let _place = place;
-        // The reader needs no last words: a new stream begins with the present state.
+        // No final event is needed, because a new stream starts with the current state.
         let Err(_end) = run.follow(watch, first).await;
     });
     Ok(reply::events(body).with_position(position))
@@ -113,13 +113,13 @@ where
 struct Run<Q: Ask> {
     app: Arc<App>,
     caller: Caller,
-    /// As the reader asked for it.
+    /// The read level that the client requested.
     level: Level,
     subject: Subject<Q>,
     outlet: Outlet,
-    /// The revision of the last event.
+    /// The revision of the last event sent.
     told: Option<u64>,
-    /// The last state that was read.
+    /// The position of the last state that was read.
     position: Position,
 }
 
@@ -134,7 +134,8 @@ impl<Q: Ask + Clone> Run<Q> {
             };
             let level = match woken {
                 Woken::Hint => Level::Local,
-                // A keep-alive says that the last event is still true. A node that is cut off falls silent instead.
+                // A keep-alive confirms that the last event is still current, so read at the client's level. A
+                // partitioned node then sends nothing.
                 Woken::Time => self.level,
                 Woken::End => return Err(End::Silent),
             };
@@ -156,7 +157,7 @@ impl<Q: Ask + Clone> Run<Q> {
         }
     }
 
-    /// None: this node cannot say just now.
+    /// Reads the subject. Returns `Ok(None)` if this node cannot serve the read right now.
     async fn read(&self, level: Level) -> Result<Option<(Option<Q::Answer>, Position)>, End> {
         let options = ReadOptions {
             deadline: deadline_within(self.app.limits.request_timeout),

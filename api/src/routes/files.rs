@@ -1,4 +1,4 @@
-//! Files: upload, download, and links.
+//! Routes to upload files, download them, and create download links.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -34,14 +34,14 @@ use crate::{checks, front, headers};
 const NAME: Parameter = Parameter::optional(
     "name",
     || json!({"type": "string", "minLength": 1, "maxLength": 255, "format": "quorate-file-name"}),
-    "What readers see: 1 to 255 bytes without control characters, slashes and backslashes.",
+    "The file name shown to readers: 1 to 255 bytes, without control characters, slashes or backslashes.",
 );
-const WIDTH: Parameter = Parameter::optional("width", side, "A picture that is at most so many pixels wide.");
-const HEIGHT: Parameter = Parameter::optional("height", side, "A picture that is at most so many pixels high.");
+const WIDTH: Parameter = Parameter::optional("width", side, "Scale a picture down to at most this many pixels wide.");
+const HEIGHT: Parameter = Parameter::optional("height", side, "Scale a picture down to at most this many pixels high.");
 const LINK: Parameter = Parameter::optional(
     "link",
     || json!({"type": "string", "format": "quorate-link"}),
-    "In the place of a token, as `linkFile` made it.",
+    "A link created by `linkFile`. It authorizes the download without a token.",
 );
 
 fn side() -> Value {
@@ -52,13 +52,13 @@ pub(super) fn routes(table: Table) -> Table {
     const ID: &str = "The file's id.";
     let link = Operation {
         method: Method::POST,
-        ..Operation::passing("/v1/files/{file}/link", "linkFile", "Make a link that needs no token")
+        ..Operation::passing("/v1/files/{file}/link", "linkFile", "Create a link that needs no token")
     };
     table
         .section("Files")
         .add(
             Operation::post("/v1/files", "uploadFile", "Upload a file")
-                .about("The body is the file. It is removed when no message and no avatar has named it for a day.")
+                .about("The body is the file. A file is deleted once no message or avatar has used it for a day.")
                 .query(&[NAME])
                 .created::<wire::File>()
                 .streamed()
@@ -69,9 +69,9 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::read(
                 link::ROUTE,
                 "getFile",
-                "Read a file, a part of it, or a smaller picture",
+                "Download a file, a range of it, or a scaled-down picture",
             )
-            .about("For its sender, for readers of a message that names it, and for all if it is an avatar.")
+            .about("Allowed for the uploader, readers of a message with this file, and anyone if it is an avatar.")
             .segment::<wire::schema::FileId>("file", ID)
             .query(&[WIDTH, HEIGHT, LINK])
             .errors(&[Code::Forbidden, Code::Invalid])
@@ -79,7 +79,7 @@ pub(super) fn routes(table: Table) -> Table {
             download,
         )
         .add(
-            link.about("Good on every node for 15 minutes, as long as the caller may read the file.")
+            link.about("The link is valid on every node for 15 minutes, as long as the caller may read the file.")
                 .segment::<wire::schema::FileId>("file", ID)
                 .errors(&[Code::Forbidden])
                 .answers::<wire::FileLink>(200),
@@ -89,7 +89,7 @@ pub(super) fn routes(table: Table) -> Table {
 
 async fn upload(call: Call) -> Result<Response, Problem> {
     let (app, limits) = (&call.app, &call.app.limits);
-    let streamed: &Streamed = call.parts.extensions.get().expect("the operation says so");
+    let streamed: &Streamed = call.parts.extensions.get().expect("the operation is declared as streamed");
     let bytes = streamed.declared_bytes.unwrap_or(0);
     incoming::check_size(bytes, limits)?;
     let params = call.params()?;
@@ -124,7 +124,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
     });
     let (media_type, pixels) = sniffed.await.unwrap_or((sniff::UNKNOWN, None));
 
-    // Only now, because the request's time counts from the last byte.
+    // Create the intent after the upload, because the request's time-out starts at the last byte of the body.
     let mut intent = call.write_intent_of(&params)?;
     intent.set_body_stand_in(Bytes::copy_from_slice(&content.digest.0));
     let command = AddFile {
@@ -144,7 +144,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
         app.files.unrecorded.recorded(allowance.user, content.bytes);
     }
     let file = files::shown(committed.done.clone());
-    let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("digits are ASCII");
+    let tag = HeaderValue::try_from(format!("\"{}\"", file.digest)).expect("hex digits are ASCII");
     Ok(reply::json(StatusCode::CREATED, &file)?
         .with(header::ETAG, tag)
         .with_location(&call.location_of(&file.id))
@@ -154,7 +154,7 @@ async fn upload(call: Call) -> Result<Response, Problem> {
 async fn download(call: Call) -> Result<Response, Problem> {
     let (app, params) = (&call.app, call.params()?);
     let (intent, id, frame) = (call.read_intent(&params)?, file_in_path(&call)?, frame(&params)?);
-    let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is not one that a node has made"));
+    let parse = |text| Link::parse(text).ok_or_else(|| Problem::bad_request("link is malformed"));
     let link = params.get("link").map(parse).transpose()?;
     let deadline = latest(intent.options.deadline);
     let read = match &link {
@@ -188,7 +188,7 @@ async fn download(call: Call) -> Result<Response, Problem> {
         None => None,
     };
     if let Some(smaller) = &smaller {
-        // By its bytes: another build may make other ones.
+        // Derive the ETag from the scaled bytes, because another build may scale the picture differently.
         served.tag = format!("{:032x}", xxh3_128(&smaller.bytes));
         served.bytes = smaller.bytes.len() as u64;
         (served.media_type, served.name) = (smaller.media_type, None);
@@ -200,7 +200,7 @@ async fn download(call: Call) -> Result<Response, Problem> {
         None => {
             let pieces = tokio::time::timeout_at(deadline, store.get(file.content, range))
                 .await
-                .map_err(|_| Problem::new(Kind::NotReady, "the file did not come in time"))?
+                .map_err(|_| Problem::new(Kind::NotReady, "timed out while fetching the file"))?
                 .map_err(|error| Problem::from_replica(error, true, ""))?;
             *response.body_mut() = Body::from_stream(pieces.inspect(move |_| {
                 let _until_the_end = &held;
@@ -210,7 +210,8 @@ async fn download(call: Call) -> Result<Response, Problem> {
     Ok(response.with_position(read.position))
 }
 
-/// All refusals are the same: a made-up link must not tell who may read what.
+/// Reads a file's metadata on behalf of the user in `link`. All refusals give the same error, so that a forged link
+/// cannot reveal who may read which file.
 async fn by_link(call: &Call, intent: ReadIntent, file: FileId, link: &Link) -> Result<Read<Readable>, Problem> {
     let asked = GetFile {
         file,
@@ -225,7 +226,7 @@ async fn by_link(call: &Call, intent: ReadIntent, file: FileId, link: &Link) -> 
         Err(problem) if !matches!(problem.refused_for(), Some(Code::NotFound | Code::Forbidden)) => Err(problem),
         _ => {
             front::check_rate(&call.app, Some(&RateKey::Nobody))?;
-            Err(Problem::forbidden("the link is wrong, or not good any more"))
+            Err(Problem::forbidden("the link is invalid or has expired"))
         }
     }
 }
@@ -249,7 +250,7 @@ async fn make_link(call: Call) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::OK, &shown)?.with_position(read.position))
 }
 
-/// For the read of a `POST`, which takes no conditions.
+/// Returns the intent for a linearizable read inside a `POST` request, which takes no conditions.
 fn fresh_intent(call: &Call) -> Result<ReadIntent, Problem> {
     let mut intent = call.passing_intent()?;
     intent.options.level = Level::Linearizable;
@@ -260,14 +261,14 @@ fn store(call: &Call) -> Result<SharedFileStore, Problem> {
     call.app
         .replica
         .files()
-        .ok_or_else(|| Problem::new(Kind::NotReady, "this node keeps no files"))
+        .ok_or_else(|| Problem::new(Kind::NotReady, "this node has no file store"))
 }
 
 fn file_in_path(call: &Call) -> Result<FileId, Problem> {
     call.name("file")?.parse().map_err(Problem::refused)
 }
 
-/// What a smaller picture must fit into, if one is asked for.
+/// Returns the maximum width and height of the scaled picture, or `None` if the request asks for no scaling.
 fn frame(params: &Params) -> Result<Option<Size>, Problem> {
     let side = |name| match params.get(name) {
         None => Ok(SIDE_MAX),

@@ -1,4 +1,4 @@
-//! What load balancers and scripts ask. Answered even when the node is overloaded.
+//! Health checks for load balancers and scripts. The node answers them even when it is overloaded.
 
 use std::fmt::Write;
 
@@ -13,7 +13,7 @@ use crate::problem::{Kind, Problem};
 use crate::reply;
 use crate::request::Call;
 
-/// The media type of the answers.
+/// The media type of the responses.
 const PLAIN: &str = "text/plain; charset=utf-8";
 
 const VERBOSE: Parameter = Parameter {
@@ -21,7 +21,7 @@ const VERBOSE: Parameter = Parameter {
     ..Parameter::optional(
         "verbose",
         || json!({"type": "string", "enum": ["", "true", "false"]}),
-        "Say more than that it is so.",
+        "Also show the node's id, its Raft state, the leader and the term.",
     )
 };
 
@@ -29,18 +29,18 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Health")
         .add(
-            Operation::probe("/livez", "livez", "Does the process answer?").text(PLAIN),
+            Operation::probe("/livez", "livez", "Check that the process responds").text(PLAIN),
             live,
         )
         .add(
-            Operation::probe("/readyz", "readyz", "Is the leader known, and has this node caught up?")
+            Operation::probe("/readyz", "readyz", "Check that this node knows the leader and has caught up")
                 .query(&[VERBOSE])
                 .text(PLAIN)
                 .errors(&[Kind::NotReady, Kind::ShuttingDown]),
             ready,
         )
         .add(
-            Operation::probe("/leader", "leader", "Does this node lead?")
+            Operation::probe("/leader", "leader", "Check whether this node is the leader")
                 .about("200 on the leader, 503 elsewhere: for load balancers that send all writes to one node.")
                 .text(PLAIN)
                 .errors(&[Kind::NotReady, Kind::NoLeader]),
@@ -48,13 +48,13 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// The process answers.
+/// Returns 200 as long as the process is running.
 pub(super) async fn live(call: Call) -> Result<Response, Problem> {
     call.params()?;
     Ok(reply::plain(StatusCode::OK, "alive\n"))
 }
 
-/// The leader is known and this node has caught up. `?verbose` says more.
+/// Returns 200 if this node knows the leader and has caught up. `?verbose` adds the node's Raft state.
 pub(super) async fn ready(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let verbose = match params.get("verbose") {
@@ -85,14 +85,14 @@ pub(super) async fn ready(call: Call) -> Result<Response, Problem> {
     Ok(reply::plain(StatusCode::OK, text))
 }
 
-/// 200 on the leader, 503 elsewhere: for load balancers that send all writes to one node.
+/// Returns 200 on the leader and 503 elsewhere, for load balancers that send all writes to one node.
 pub(super) async fn leader(call: Call) -> Result<Response, Problem> {
     call.params()?;
     let status = call.app.replica.status();
     match status.leader {
         Some(leader) if leader == status.node => Ok(reply::plain(StatusCode::OK, "leader\n")),
         Some(leader) => Err(Problem::new(Kind::NotReady, format!("the leader is node {leader}"))),
-        // A leader that has lost its majority is none: it can write no more than the others.
+        // This includes a leader that has lost its majority, because it cannot commit writes either.
         None => Err(Problem::new(Kind::NoLeader, "no leader is known")),
     }
 }

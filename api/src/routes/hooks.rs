@@ -1,4 +1,4 @@
-//! Outgoing hooks: their settings, and what became of their deliveries. `bus` posts them.
+//! Routes for the settings and the delivery status of outgoing hooks. The `bus` module makes the deliveries.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -27,7 +27,7 @@ const DELIVERIES: List = List('i');
 const STATE: Parameter = Parameter::optional(
     "state",
     || json!({"type": "string", "enum": ["pending", "failed", "delivered"], "default": "pending"}),
-    "Which deliveries. A hook remembers the last 100 that were `delivered`.",
+    "List the deliveries in this state. A hook keeps only the last 100 that were `delivered`.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -46,8 +46,11 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            of_hook(Operation::put(ONE, "putHook", "Have changes posted to a URL"))
-                .about("For admins and services, and for an owner with `room`. It resumes a paused hook, and keeps its secret.")
+            of_hook(Operation::put(ONE, "putHook", "Create or update a hook that posts changes to a URL"))
+                .about(
+                    "For admins and services, and for a room's owner if `room` is set. Updating a hook keeps its \
+                     secret, and resumes it if it is paused.",
+                )
                 .json::<wire::PutHook>()
                 .moving_entity::<wire::HookWithSecret>()
                 .errors(&[Code::Conflict]),
@@ -72,7 +75,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             of_hook(Operation::post(RETRY, "retryHookDelivery", "Send a change again"))
-                .about("A delivery that is still pending stops waiting for its next attempt.")
+                .about("If the delivery is still pending, its next attempt is made without further delay.")
                 .segment::<wire::schema::Position>("id", "The delivery's id, which is the position of its change.")
                 .no_content()
                 .errors(&[Code::Conflict]),
@@ -97,10 +100,10 @@ async fn put(call: Call) -> Result<Response, Problem> {
     let bodies::PutHook { url, room, events } = call.json()?;
     let events = events.map(|events| events.0);
     let bad = |why: String| Problem::bad_request(format!("url: {why}"));
-    // The parser of URLs would drop some of these without a word.
+    // The URL parser would silently drop some of these characters.
     if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {
         return Err(bad(format!(
-            "a URL has at most {URL_BYTES_MAX} bytes, and no white space"
+            "a URL must have at most {URL_BYTES_MAX} bytes and no white space"
         )));
     }
     call.app.outgoing.check(&url).map_err(bad)?;
@@ -179,7 +182,7 @@ async fn retry(call: Call) -> Result<Response, Problem> {
 }
 
 fn hook_of(queue: &QueueInfo) -> &Hook {
-    queue.hook.as_ref().expect("a queue of this kind has a URL")
+    queue.hook.as_ref().expect("a hook's queue has hook settings")
 }
 
 fn shown(queue: &QueueInfo) -> wire::Hook {

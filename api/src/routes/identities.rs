@@ -1,4 +1,4 @@
-//! Users whom another system signs in, with a JSON Web Token.
+//! Routes for external identities: users who sign in with a JSON Web Token (JWT) issued by another system.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -21,12 +21,12 @@ use crate::{checks, time, token};
 const ISSUER: Parameter = Parameter::required(
     "issuer",
     || json!({"type": "string", "minLength": 1, "maxLength": 512}),
-    "The claim `iss` of its tokens.",
+    "The `iss` claim of the identity's JWTs.",
 );
 const SUBJECT: Parameter = Parameter::required(
     "subject",
     || json!({"type": "string", "minLength": 1, "maxLength": 255}),
-    "The claim `sub`.",
+    "The `sub` claim of the identity's JWTs.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -34,16 +34,16 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Sessions")
         .add(
-            Operation::read(IDENTITIES, "listIdentities", "List by whom a user can be signed in")
+            Operation::read(IDENTITIES, "listIdentities", "List a user's external identities")
                 .about("For the user, admins and root.")
                 .answers::<wire::IdentityList>(200)
                 .errors(&[Code::Forbidden]),
             list,
         )
         .add(
-            Operation::post(IDENTITIES, "addIdentity", "Let another system sign a user in")
+            Operation::post(IDENTITIES, "addIdentity", "Link an external identity to a user")
                 .about(
-                    "A user sends a token of that system. Admins and root may name the issuer and the subject instead.",
+                    "Users prove the identity with a JWT. Admins and root may give the issuer and subject instead.",
                 )
                 .json::<wire::NewIdentity>()
                 .errors(&[Kind::from(Code::Forbidden), Code::Conflict.into(), Kind::NotReady])
@@ -55,9 +55,9 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::delete(
                 IDENTITIES,
                 "removeIdentity",
-                "Let another system sign a user in no longer",
+                "Unlink an external identity from a user",
             )
-            .about("His sessions go on.")
+            .about("The user's sessions stay valid.")
             .query(&[ISSUER, SUBJECT])
             .errors(&[Code::Forbidden, Code::Conflict])
             .no_content()
@@ -66,7 +66,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// A token becomes a session; or the session with which the request comes lasts longer.
+/// Exchanges a JWT for a new session. If the request carries a session token, extends that session instead.
 pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Response, Problem> {
     let (jwt, device) = (session.jwt, session.device);
     let sign_in = call.sign_in()?;
@@ -80,7 +80,7 @@ pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Re
     let refused = |about, problem: &Problem| call.note_refused(None, (Deed::SignIn, about), problem);
     let proven = call.app.issuers.verify(&jwt, intent.deadline()).await;
     let Proven { identity, new, ttl_ms } = proven.inspect_err(|problem| refused(Vec::new(), problem))?;
-    // Each writes to the log.
+    // Limit the rate even for valid JWTs, because each sign-in writes to the log.
     let allowed = call.app.sign_ins.check(&call.parts, &identity.subject);
     allowed.inspect_err(|problem| refused(vec![About::Identity(identity.clone())], problem))?;
     let (secret, committed) = match own {
@@ -106,7 +106,7 @@ pub(super) async fn sign_in(call: &Call, session: wire::JwtSession) -> Result<Re
     };
     let SessionCreated { user, expires_at_ms } = &committed.done;
     let session = wire::Session {
-        // A session has the number of the change that began it.
+        // A session's number is the revision that created it.
         session: own.is_none().then_some(committed.position.revision.0),
         token: secret,
         expires_at: time::format_ms(*expires_at_ms),
@@ -153,7 +153,7 @@ pub(super) async fn remove(call: Call) -> Result<Response, Problem> {
     let intent = call.write_intent_of(&params)?;
     let user = call.name("user")?;
     let named = |name: &str| {
-        let missing = || Problem::bad_request(format!("the query has no {name}"));
+        let missing = || Problem::bad_request(format!("the query parameter {name} is required"));
         params.get(name).map(str::to_owned).ok_or_else(missing)
     };
     let identity = Identity {
@@ -169,7 +169,7 @@ fn check_size(jwt: &str) -> Result<(), Problem> {
     match jwt.len() {
         0 => Err(Problem::bad_request("jwt must not be empty")),
         bytes if bytes > JWT_BYTES_MAX => {
-            let detail = format!("jwt: a token has at most {JWT_BYTES_MAX} bytes, this one has {bytes}");
+            let detail = format!("jwt: a token may have at most {JWT_BYTES_MAX} bytes, this one has {bytes}");
             Err(Problem::bad_request(detail))
         }
         _ => Ok(()),

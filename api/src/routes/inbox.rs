@@ -1,4 +1,4 @@
-//! Everything that concerns the caller: his rooms, and one feed of all of them.
+//! Routes for the overview of the caller's rooms, and for the user feed, which carries the events of all those rooms.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,7 +41,7 @@ const ROOM: Parameter = Parameter::optional(
 const POSITION: Parameter = Parameter::optional(
     "position",
     || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
-    "Everything behind it; without it, from now on.",
+    "Return the events after this position. By default, only new events are returned.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -53,16 +53,16 @@ pub(super) fn routes(table: Table) -> Table {
                 "getOverview",
                 "List the caller's rooms, the most recently active first",
             )
-            .about("With the last message of each. The feed goes on from `position`, which all pages have alike.")
+            .about("Includes each room's last message. Start the feed at `position`, which is equal on all pages.")
             .list::<wire::Overview>()
             .query(&[ROOM])
             .errors(&[Code::Forbidden, Code::NotFound, Code::NotAMember, Code::Conflict]),
             overview,
         )
         .add(
-            Operation::read("/v1/stream", "streamAll", "Follow everything that concerns the caller")
+            Operation::read("/v1/stream", "streamAll", "Stream all events for the caller")
                 .about(
-                    "Server-Sent Events of all his rooms in one order, over one connection. `Last-Event-ID` wins over \
+                    "Server-Sent Events from all the caller's rooms, in one ordered stream. `Last-Event-ID` overrides \
                      `position`.",
                 )
                 .query(&[POSITION, PRESENCE])
@@ -72,8 +72,8 @@ pub(super) fn routes(table: Table) -> Table {
             stream,
         )
         .add(
-            Operation::read("/v1/sync", "sync", "Ask for everything that concerns the caller")
-                .about("The same events by long poll. Ask again with the `position` of the answer.")
+            Operation::read("/v1/sync", "sync", "Poll for all events for the caller")
+                .about("Returns the events of `/v1/stream` by long poll. Repeat with the `position` of the response.")
                 .query(&[POSITION, WAIT_MS, PRESENCE])
                 .answers::<wire::Sync>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
@@ -81,9 +81,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// Where the next page of an overview begins.
+/// The cursor at which the next page of an overview begins.
 struct Place {
-    /// That of the first page.
+    /// The position of the first page, which all later pages repeat.
     position: Position,
     last: (Revision, RoomId),
 }
@@ -95,7 +95,7 @@ impl Place {
         let mut next = || parts.next().unwrap_or_default();
         let (position, rev, room) = (next().parse().ok(), number(next()), number(next()));
         let (Some(position), Some(rev), Some(room)) = (position, rev, room) else {
-            return Err(Problem::bad_request("cursor is not one of this list"));
+            return Err(Problem::bad_request("the cursor is not valid for this list"));
         };
         let last = (Revision(rev), RoomId(room));
         Ok(Self { position, last })
@@ -130,7 +130,7 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
         user: who.answer.id,
         at_least: who.position.revision,
     };
-    // One more than asked: it shows that there are more.
+    // Fetch one extra room to find out whether there is another page.
     let found = recent(&call.app, &reader, behind, limit as usize + 1).await;
     let (position, mut found) = found.map_err(|trouble| problem(trouble, call.path_and_query()))?;
     let position = place.map_or(position, |place| place.position);
@@ -160,22 +160,23 @@ pub(super) async fn overview(call: Call) -> Result<Response, Problem> {
     Ok(super::with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
-/// Who asks, and where he is.
+/// The caller of a user feed request, and the position at which the feed starts.
 struct Follower {
     caller: Caller,
     user: UserId,
     position: Position,
-    /// What he is to see at once.
+    /// The revision at the time of the request. The feed must catch up to at least this revision.
     now: Revision,
     level: &'static str,
     watches: Vec<(UserId, String)>,
 }
 
-/// A feed that says where it begins needs no leader: it never goes back, and leaves nothing out.
+/// Identifies the caller and the start of the feed. With a `given` position this needs no leader, because the feed
+/// never moves backwards and skips no event.
 async fn follower(call: &Call, params: &Params, given: Option<Position>) -> Result<Follower, Problem> {
     let mut intent = call.read_intent(params)?;
     if let Some(position) = given {
-        // This node may be behind the one that gave it.
+        // This node may lag behind the node that returned the position.
         intent.wait_for(position);
         intent.options.level = Level::Local;
     }
@@ -270,9 +271,9 @@ pub(super) async fn sync(call: Call) -> Result<Response, Problem> {
         .with_position(next))
 }
 
-/// As [`wire::Sync`] would be, with the events as they are written already.
+/// Builds the JSON of a [`wire::Sync`] from events that are already encoded.
 fn written(events: &[Written], next: Position, more: bool) -> Vec<u8> {
-    // One event more for what stands around them.
+    // The extra `FRAME_BYTES` are for the JSON object around the events.
     let mut out = Vec::with_capacity(bytes_of(events) + FRAME_BYTES);
     out.extend_from_slice(b"{\"events\":[");
     for (n, written) in events.iter().enumerate() {

@@ -1,4 +1,5 @@
-//! Incoming hooks: secret URLs that post to a room. The path of such a request must reach no log, metric or command.
+//! Routes for incoming hooks, which are secret URLs that post to a room. The request path contains the secret, so it
+//! must never appear in a log, a metric or a command.
 
 use axum::response::Response;
 use http::uri::Authority;
@@ -27,8 +28,8 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Incoming hooks")
         .add(
-            Operation::post(ALL, "createIncoming", "Make a secret URL that posts to the room")
-                .about("For owners, admins and services. The URL is shown only once. The same name again replaces it.")
+            Operation::post(ALL, "createIncoming", "Create a secret URL that posts to the room")
+                .about("For owners, admins and services. The URL is shown once. Reusing a name replaces that hook.")
                 .without_key()
                 .json::<wire::NewIncoming>()
                 .answers::<wire::IncomingWithUrl>(201)
@@ -54,9 +55,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(posting(), post)
 }
 
-/// It has no caller and no conditions, and takes its body under any media type.
+/// Describes the operation that posts a message. It takes no caller and no conditions, and accepts any media type.
 fn posting() -> Operation {
-    let mut operation = Operation::passing(INCOMING_ROUTE, "postIncoming", "Post a message, as to Slack");
+    let mut operation = Operation::passing(INCOMING_ROUTE, "postIncoming", "Post a message in Slack's format");
     operation.method = Method::POST;
     operation.headers.retain(|name| *name != X_USER);
     operation
@@ -70,7 +71,7 @@ fn posting() -> Operation {
         })
     });
     operation
-        .about("The token is enough. Unknown fields are ignored, and a form with the JSON in `payload` is read too.")
+        .about("The URL is the credential. Unknown fields are ignored. A form with JSON in `payload` also works.")
         .segment::<String>("token", "The secret part of the hook's URL.")
         .header(IDEMPOTENCY_KEY)
         .errors(&[Code::Forbidden, Code::IdempotencyMismatch])
@@ -84,7 +85,7 @@ async fn create(call: Call) -> Result<Response, Problem> {
     sender
         .as_ref()
         .map_or(Ok(()), |sender| checks::name("sender", sender))?;
-    // An answer that is given again could not show the secret again.
+    // Ignore the idempotency key, because a replayed response could not contain the secret.
     let (intent, secret) = (call.write_intent()?.without_key(), token::for_incoming());
     let command = AddIncoming {
         room: call.name("room")?,
@@ -99,11 +100,12 @@ async fn create(call: Call) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::CREATED, &wire::IncomingWithUrl { name, sender, url })?.with_commit(&committed))
 }
 
-/// Where the caller has reached the store. Only the caller gets it back, so its own headers can be believed.
+/// Returns the scheme, host and port under which the caller reached this node. The result is sent only to the caller,
+/// so it is safe to trust the caller's headers.
 fn origin(call: &Call) -> String {
     // Each proxy appends to these lists, so the first element is the caller's.
     let first = |name: &str| Some(call.parts.headers.get(name)?.to_str().ok()?.split(',').next()?.trim());
-    // RFC 7239.
+    // Reads a parameter of the `Forwarded` header (RFC 7239).
     let forwarded = |name: &str| {
         let mut pairs = first("forwarded")?.split(';').filter_map(|pair| pair.split_once('='));
         let (_, value) = pairs.find(|(key, _)| key.trim().eq_ignore_ascii_case(name))?;
@@ -125,7 +127,7 @@ fn origin(call: &Call) -> String {
     let is_secure = scheme.unwrap_or(&of_a_node).to_ascii_lowercase().starts_with("https");
     let scheme = if is_secure { "https" } else { "http" };
     match first("x-forwarded-port").and_then(|port| port.parse::<u16>().ok()) {
-        // A proxy behind another one reports 80 also for a caller that used 443.
+        // Omit default ports, because a proxy behind another proxy reports 80 even if the caller used 443.
         Some(port) if host.port().is_none() && ![0, 80, 443].contains(&port) => format!("{scheme}://{host}:{port}"),
         _ => format!("{scheme}://{host}"),
     }
@@ -158,7 +160,7 @@ async fn post(call: Call) -> Result<Response, Problem> {
         redirect: false,
     };
     let Poster { room, name, caller, .. } = poster(&call, &token).await?;
-    // The request's first turn ended while it waited for the hook.
+    // The request gave up its first processing permit while it waited for the hook lookup, so take another.
     let turn = call.app.turns.take(call.body.len(), call.timeout()?).await?;
     let mut message = wire::Post::new(slack::text_of(&call.body)?);
     drop(turn);
@@ -167,7 +169,7 @@ async fn post(call: Call) -> Result<Response, Problem> {
         space: SpaceId::MAIN,
         caller,
         request_id: call.request_id.clone(),
-        // The keys of a hook must not meet those of its sender.
+        // Hash the key with the token, so that it cannot collide with the idempotency keys of the hook's sender.
         idempotency: key.map(|key| Idempotency {
             key: format!("incoming-{}", token::hex_of(&[&token, &key])),
             fingerprint: xxh3_128(&call.body),
@@ -179,16 +181,17 @@ async fn post(call: Call) -> Result<Response, Problem> {
     Ok(reply::plain(StatusCode::OK, "ok").with_commit(&committed))
 }
 
-/// Looks the token up, and counts the request: for the hook's sender, or with all others who are nobody.
+/// Looks up the hook for `token` and applies the rate limit. The request counts against the hook's sender or, if the
+/// token is invalid, against the bucket shared by all unauthenticated requests.
 async fn poster(call: &Call, token: &str) -> Result<Poster, Problem> {
     let mut intent = call.read_intent(&call.params()?)?.of_the_node();
     intent.options.min_position = None;
-    // No room has the id 0, so a malformed token is refused as any other wrong one.
+    // No room has the id 0, so a malformed token is refused like any other invalid token.
     let (room, secret) = token.split_once('-').unwrap_or_default();
     let (room, token) = (RoomId(number(room).unwrap_or(0)), token::hash(secret));
     let found = call.read(intent, FindIncoming { room, token }).await;
     let bucket = match &found {
-        // Root has a bucket here too: a URL that leaks must not have root's freedom.
+        // Limit the rate even if the sender is root, so that a leaked URL does not allow unlimited requests.
         Ok(found) => Some(RateKey::User(found.answer.sender)),
         Err(problem) => problem.refused_for().map(|_| RateKey::Nobody),
     };

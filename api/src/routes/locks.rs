@@ -1,4 +1,4 @@
-//! Locks: acquire (and wait), renew, release, break, look, follow.
+//! Routes to acquire, wait for, renew, release, break, read and watch locks.
 
 use std::time::{Duration, Instant};
 
@@ -31,17 +31,17 @@ use crate::{checks, shown, sse};
 const TOKEN: Parameter = Parameter::optional(
     "token",
     || json!({"type": "integer", "minimum": 0, "maximum": NUMBER_MAX}),
-    "The fencing token of the grant. Needed unless `force=true`.",
+    "The fencing token of the grant. Required unless `force=true`.",
 );
 const FORCE: Parameter = Parameter::optional(
     "force",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "`true`: end all holders. For admins and services; it needs `reason`.",
+    "If `true`, take the lock away from all holders. For admins and services. Requires `reason`.",
 );
 const REASON: Parameter = Parameter::optional(
     "reason",
     || json!({"type": "string", "minLength": 1, "maxLength": 256}),
-    "Why the lock is broken. Its holders are told.",
+    "The reason for breaking the lock. It is reported to the holders.",
 );
 const LIST: List = List('l');
 
@@ -54,10 +54,10 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            Operation::put(ONE, "acquireLock", "Take a lock, or wait for it")
+            Operation::put(ONE, "acquireLock", "Acquire a lock, or wait for it")
                 .about(
-                    "Who waits is served first come, first served; `wait_ms` is added to the request's time. \
-                     `expires_in_ms` is to be counted from before the request was sent. A write with \
+                    "Waiters get the lock in order of arrival. `wait_ms` is added to the request's time-out. \
+                     Count `expires_in_ms` from just before you sent the request. A write with \
                      `If-Lock: NAME;token=N` is applied only while the lock is held with that token.",
                 )
                 .json::<wire::AcquireLock>()
@@ -72,7 +72,7 @@ pub(super) fn routes(table: Table) -> Table {
             get,
         )
         .add(
-            Operation::delete(ONE, "releaseLock", "Give a lock back, or break it")
+            Operation::delete(ONE, "releaseLock", "Release a lock, or break it")
                 .query(&[TOKEN, FORCE, REASON])
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .no_content()
@@ -80,7 +80,7 @@ pub(super) fn routes(table: Table) -> Table {
             release,
         )
         .add(
-            Operation::post("/v1/locks/{lock}/renew", "renewLock", "Hold a lock for longer")
+            Operation::post("/v1/locks/{lock}/renew", "renewLock", "Renew a lock")
                 .json::<wire::RenewLock>()
                 .errors(&[Code::Forbidden])
                 .answers::<wire::HeldLock>(200)
@@ -170,8 +170,8 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
             waiter.answered();
             match wait {
                 Decided::Granted { token, expires_ms } => {
-                    // Counted by the client from before it asked, which was before the grant: what this node
-                    // reckons too long for being behind cannot make it longer than the ttl from there.
+                    // If this node's clock lags, it overestimates the remaining time, but the result is still safe. The
+                    // client counts from before it sent the request, which was before the grant.
                     let expires_in_ms = expires_ms.saturating_sub(call.app.replica.status().elapsed_ms);
                     let done = LockHeld {
                         owner,
@@ -195,20 +195,21 @@ pub(super) async fn acquire(call: Call) -> Result<Response, Problem> {
             waiter.unsettled();
             Err(Problem::new(
                 Kind::CommitUnknown,
-                "nobody has said in time what became of the wait",
+                "timed out before the outcome of the wait for the lock was known",
             ))
         }
-        // Dropped, he is given up.
-        Ended::Revoked => Err(Problem::unauthenticated("the session has ended while it waited")),
+        // Dropping `waiter` abandons the wait.
+        Ended::Revoked => Err(Problem::unauthenticated("the session ended while waiting for the lock")),
         Ended::ShuttingDown => {
             waiter.node_goes();
-            // It was proposed: under its key the wait may still come to something.
+            // The request was already proposed, so a retry with the same idempotency key may still get the lock.
             Err(Problem::new(Kind::ShuttingDown, "this node is shutting down").with_outcome_unknown())
         }
     }
 }
 
-/// Nobody waits, so there is nobody to give up: what the transaction takes stays with its other changes.
+/// Acquires a lock inside a transaction. A transaction never waits, so it needs no `Waiter` to abandon the request. The
+/// lock stays acquired, like the transaction's other changes.
 async fn acquire_as_step(
     call: &Call,
     intent: WriteIntent,
@@ -222,7 +223,7 @@ async fn acquire_as_step(
     match ask(call, intent, mode, command).await {
         Ok(committed) => match committed.done.clone() {
             Acquired::Held(done) => held(&lock, mode, &committed.with(done)),
-            Acquired::Waiting(_) => Err(Problem::internal("a transaction waits for a lock", true)),
+            Acquired::Waiting(_) => Err(Problem::internal("a transaction was queued for a lock", true)),
         },
         Err(problem) => Err(with_held_by(call, &lock, problem, deadline).await),
     }
@@ -240,7 +241,7 @@ async fn ask(
     }
 }
 
-/// The wait has ended, and he does not have the lock.
+/// Returns the error for a wait that ended without the lock being granted.
 async fn over(call: &Call, lock: &str, position: Position, replayed: bool, deadline: Instant) -> Problem {
     let detail = format!("the lock \"{lock}\" is held, and the wait is over");
     let problem = Problem::refused(Rejection::new(Code::LockHeld, detail)).with_header(X_POSITION, header(position));
@@ -252,8 +253,8 @@ async fn over(call: &Call, lock: &str, position: Position, replayed: bool, deadl
     with_held_by(call, lock, problem, deadline).await
 }
 
-/// A refusal because somebody holds the lock says who does, in the state of the refusal or a later one. It
-/// does without where this node does not get there in time.
+/// Adds the lock's holders and queue to a `lock_held` error, read at the position of the refusal or later. Returns the
+/// error unchanged if this node does not reach that position in time.
 async fn with_held_by(call: &Call, lock: &str, problem: Problem, deadline: Instant) -> Problem {
     if !problem.is_lock_held() {
         return problem;
@@ -264,7 +265,7 @@ async fn with_held_by(call: &Call, lock: &str, problem: Problem, deadline: Insta
         level: Level::Local,
         min_position: problem.position(),
     };
-    // Whoever may ask for a lock may look at it.
+    // Reading as root is safe, because any caller that may acquire a lock may also read it.
     let asked = call.app.replica.ask(Caller::Root, query, options);
     match tokio::time::timeout_at(latest(deadline), asked)
         .await
@@ -292,7 +293,7 @@ pub(super) async fn renew(call: Call) -> Result<Response, Problem> {
     }
 }
 
-/// The answer to whoever holds the lock now.
+/// Builds the response for a caller that has acquired or renewed the lock.
 fn held(lock: &str, mode: wire::LockMode, committed: &Committed<LockHeld>) -> Result<Response, Problem> {
     let LockHeld {
         owner,
@@ -328,15 +329,16 @@ pub(super) async fn release(call: Call) -> Result<Response, Problem> {
 }
 
 fn token_of(params: &Params) -> Result<FencingToken, Problem> {
-    // A number beyond all tokens is a token that was never given: 412 like any other.
+    // Accept any number. A token that was never issued gets 412, like any other wrong token.
     params
         .get("token")
         .and_then(number)
         .map(FencingToken)
-        .ok_or_else(|| Problem::bad_request("token must be there, a number"))
+        .ok_or_else(|| Problem::bad_request("token is required and must be a number"))
 }
 
-/// No 304: what is shown changes with time, under the same revision.
+/// Returns the state of a lock. Never responds with 304, because the remaining times change while the revision stays
+/// the same.
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     let params = call.params()?;
     let intent = call.read_intent(&params)?;

@@ -1,4 +1,4 @@
-//! Members of a room.
+//! Routes for the members of a room.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -27,8 +27,8 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            Operation::put(ONE, "putMember", "Add a member, or change the role of one")
-                .about("Without a role a new member is `member`, and another one stays what he is.")
+            Operation::put(ONE, "putMember", "Add a member, or change a member's role")
+                .about("If `role` is omitted, a new member gets `member` and an existing member keeps their role.")
                 .optional_json::<wire::PutMember>()
                 .entity::<wire::Member>()
                 .created::<wire::Member>()

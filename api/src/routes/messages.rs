@@ -1,4 +1,4 @@
-//! Messages: one, a batch, a page of history, one again.
+//! Routes to send one message or a batch, and to read one message or a page of history.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -19,19 +19,19 @@ use crate::request::Call;
 use crate::sending::{self, Outgoing};
 use crate::time::parse_ms;
 
-pub(super) const AFTER: Parameter = Parameter::optional("after", seq, "The messages behind this seq.");
-const BEFORE: Parameter = Parameter::optional("before", seq, "The messages up to the one before this seq.");
-const AROUND: Parameter = Parameter::optional("around", seq, "The messages with this seq in the middle.");
+pub(super) const AFTER: Parameter = Parameter::optional("after", seq, "Return the messages after this seq.");
+const BEFORE: Parameter = Parameter::optional("before", seq, "Return the messages before this seq.");
+const AROUND: Parameter = Parameter::optional("around", seq, "Return a page with this seq in the middle.");
 const WITH: Parameter = Parameter::optional(
     "with",
     || json!({"type": "string", "enum": ["reactions", "replies", "reactions,replies"]}),
-    "`reactions`: each message has its `reactions`, as `listReactions` answers them. `replies`: messages that were \
-     answered in a thread have `replies`, how many, and `last_reply`, a seq.",
+    "Extra fields. `reactions` adds each message's `reactions`, as returned by `listReactions`. `replies` adds \
+     `replies` (a count) and `last_reply` (a seq) to each message that has a thread.",
 );
 const AT: Parameter = Parameter::optional(
     "at",
     || json!({"type": "string", "format": "quorate-time", "examples": ["2026-01-31T12:00:00Z"]}),
-    "From the first message by which some message was sent at or after this time.",
+    "Start at the first message that was sent at or after this time.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -40,7 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Messages")
         .add(
             Operation::post(ALL, "sendMessage", "Send a message")
-                .about("With a `client_id` it may be repeated safely for as long as the message lives.")
+                .about("With a `client_id`, the request is safe to repeat for as long as the message exists.")
                 .json::<wire::Post>()
                 .created::<wire::Sent>()
                 .errors(&[Code::Invalid])
@@ -49,7 +49,10 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read(ALL, "listMessages", "Read a page of the history")
-                .about("Oldest first. Without a position it is the newest page; with two it is a 400.")
+                .about(
+                    "Oldest first. Give at most one of `after`, `before`, `around` and `at`. Without any of them, \
+                     the newest page is returned.",
+                )
                 .query(&[LIMIT, AFTER, BEFORE, AROUND, AT, WITH])
                 .answers::<wire::MessagePage>(200),
             page,
@@ -60,7 +63,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "sendBatch",
                 "Send up to 1000 messages, all or none",
             )
-            .about("`sender` and `sent_at` are for root and admins, for imports; the sender must exist.")
+            .about("Only root and admins may set `sender` and `sent_at`, for imports. The sender must exist.")
             .json::<wire::PostBatch>()
             .answers::<wire::SentBatch>(201)
             .errors(&[Code::Invalid])
@@ -114,16 +117,16 @@ pub(super) async fn page(call: Call) -> Result<Response, Problem> {
     Ok(reply::json_bytes(StatusCode::OK, page.into_bytes()).with_position(read.position))
 }
 
-/// What `with` may name.
+/// The allowed values of the `with` parameter.
 const EXTRAS: [(&str, Extra); 2] = [("reactions", reactions::field), ("replies", threads::field)];
 
 fn extras(params: &Params) -> Result<Vec<Extra>, Problem> {
     let mut extras = Vec::new();
     for name in params.get("with").into_iter().flat_map(|names| names.split(',')) {
-        // Each at most once: what a page costs has a bound.
+        // Allow each value only once, to bound the cost of a page.
         match EXTRAS.iter().position(|(known, _)| *known == name) {
             Some(place) if !extras.contains(&place) => extras.push(place),
-            Some(_) => return Err(Problem::bad_request(format!("with: {name:?} is there twice"))),
+            Some(_) => return Err(Problem::bad_request(format!("with: {name:?} is given twice"))),
             None => return Err(Problem::bad_request(format!("with: {:?} is not known", quotable(name)))),
         }
     }
@@ -134,7 +137,7 @@ fn page_start(params: &Params) -> Result<Page, Problem> {
     let seq = |name| Ok::<_, Problem>(params.seq(name)?.map(Seq));
     let at = params
         .get("at")
-        .map(|text| parse_ms(text).ok_or_else(|| Problem::bad_request("at must be a time as RFC 3339 writes it")))
+        .map(|text| parse_ms(text).ok_or_else(|| Problem::bad_request("at must be an RFC 3339 time")))
         .transpose()?;
     match (seq("after")?, seq("before")?, seq("around")?, at) {
         (None, None, None, None) => Ok(Page::Newest),
@@ -143,7 +146,7 @@ fn page_start(params: &Params) -> Result<Page, Problem> {
         (None, None, Some(seq), None) => Ok(Page::Around(seq)),
         // No message is older than 1970.
         (None, None, None, Some(ms)) => Ok(Page::At(u64::try_from(ms).unwrap_or(0))),
-        _ => Err(Problem::bad_request("a page has one of after, before, around and at")),
+        _ => Err(Problem::bad_request("give at most one of after, before, around and at")),
     }
 }
 

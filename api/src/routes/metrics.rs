@@ -1,4 +1,4 @@
-//! Prometheus.
+//! The route that serves Prometheus metrics.
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
@@ -12,7 +12,7 @@ use crate::request::Call;
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Health").add(
-        Operation::probe("/metrics", "metrics", "What Prometheus reads").text("text/plain; version=0.0.4"),
+        Operation::probe("/metrics", "metrics", "Read the Prometheus metrics").text("text/plain; version=0.0.4"),
         get,
     )
 }

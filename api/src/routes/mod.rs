@@ -1,4 +1,4 @@
-//! Which path leads where. Paths, names and codes are those of docs/API.md and docs/BUS.md.
+//! The routing table, which maps each path to its handler. Paths, names and codes follow docs/API.md and docs/BUS.md.
 
 mod backup;
 mod changes;
@@ -58,17 +58,17 @@ use crate::reply::With;
 use crate::request::Call;
 use crate::{cors, front, percent, step};
 
-/// The whole HTTP interface of a node as one function from request to answer.
+/// Builds the router for the whole HTTP API of a node.
 ///
 /// # Panics
-/// When `config.registry` already holds HTTP metrics: a registry serves one router.
+/// Panics if `config.registry` already holds HTTP metrics. Each router needs its own registry.
 pub fn router(replica: SharedReplica, config: ApiConfig) -> Router {
     build(App::new(replica, config))
 }
 
-/// Every file of this folder adds its own routes, in the order in which the document shows them.
+/// Starts the background tasks and adds the routes of every module, in the order of the OpenAPI document.
 pub(crate) fn build(app: Arc<App>) -> Router {
-    // Where nothing runs, nobody is there.
+    // The background tasks need a Tokio runtime, so a router that is built outside one has none.
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         runtime.spawn(crate::presence::run(Arc::downgrade(&app)));
         runtime.spawn(crate::push::sender::run(Arc::downgrade(&app)));
@@ -76,7 +76,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
         runtime.spawn(crate::audit::run(Arc::downgrade(&app)));
     }
     let mut table = Table::new(app);
-    // The application programming interface of users is promised under both prefixes.
+    // The user routes are documented under both prefixes.
     for (all, one) in [("/v1/users", "/v1/users/{user}"), ("/api/users", "/api/users/{user}")] {
         table = users::routes(table, all, one);
     }
@@ -109,7 +109,7 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     table = elections::routes(table);
     table = services::routes(table);
     table = records::routes(table);
-    // After all routes that a transaction may have.
+    // Must be added after all routes that a transaction may use.
     table = txn::routes(table);
     table = cluster::routes(table);
     table = nodes::routes(table);
@@ -121,15 +121,15 @@ pub(crate) fn build(app: Arc<App>) -> Router {
     table.finish()
 }
 
-/// The routes so far. A route is added together with what it promises, so that none is there that
-/// `/openapi.json` does not describe.
+/// The routes added so far. Each route is added together with its `Operation`, so that `/openapi.json` describes every
+/// route.
 struct Table {
     router: Router,
     app: Arc<App>,
     tag: &'static str,
     description: Arc<Description>,
     operations: Vec<Arc<Operation>>,
-    /// Those that may be in a transaction.
+    /// The routes that may be used in a transaction.
     steps: Vec<step::Route>,
 }
 
@@ -145,7 +145,7 @@ impl Table {
         }
     }
 
-    /// The section of the document that the routes added next belong to.
+    /// Sets the OpenAPI section (tag) of the routes that are added next.
     fn section(mut self, tag: &'static str) -> Self {
         self.tag = tag;
         self
@@ -160,7 +160,7 @@ impl Table {
             tag: self.tag,
             ..operation
         });
-        let method = MethodFilter::try_from(operation.method.clone()).expect("the constructors give usual methods");
+        let method = MethodFilter::try_from(operation.method.clone()).expect("operations use standard HTTP methods");
         if operation.is_step {
             self.steps
                 .push(step::Route::new(Arc::clone(&operation), handler.clone()));
@@ -173,14 +173,14 @@ impl Table {
         self
     }
 
-    /// Everything else is 404, and a known path under another method 405.
+    /// Finishes the router. An unknown path gets 404, and a known path with an unsupported method gets 405.
     fn finish(self) -> Router {
         let no_route = |_: Call| async { Err(Problem::new(Kind::NoRoute, "there is no such path")) };
         // axum adds `Allow`.
         let no_method = |call: Call| async move {
             Err(Problem::new(
                 Kind::MethodNotAllowed,
-                format!("{} is not a method of this path", call.parts.method),
+                format!("the method {} is not allowed for this path", call.parts.method),
             ))
         };
         let fallback = |label| Arc::new(Operation::none(label));
@@ -196,7 +196,7 @@ impl Table {
     }
 }
 
-/// A handler with everything around it, in the form that axum takes.
+/// Wraps a handler in the middleware and returns it in the form that axum expects.
 fn endpoint<F, Fut>(
     app: &Arc<App>,
     operation: Arc<Operation>,
@@ -217,7 +217,7 @@ where
     }
 }
 
-/// `limit` and `cursor` of a list.
+/// Parses the `cursor` and `limit` parameters of a list request.
 fn page_of(params: &Params, list: List) -> Result<(Option<String>, u32), Problem> {
     let limit = params.limit()?;
     let after = params
@@ -227,7 +227,7 @@ fn page_of(params: &Params, list: List) -> Result<(Option<String>, u32), Problem
     Ok((after, limit))
 }
 
-/// `Link: <…>; rel="next"`: the same list with the same parameters, from the next cursor on.
+/// Adds a `Link: <…>; rel="next"` header, which repeats the request's parameters with the next cursor.
 fn with_next_link(response: Response, call: &Call, params: &Params, next: Option<&str>) -> Response {
     let Some(next) = next else { return response };
     let mut query: String = params

@@ -1,4 +1,4 @@
-//! Who may come into a room, and what is taken out of it.
+//! Routes for moderation: invitations, bans, bulk redactions and reports.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -32,15 +32,15 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Moderation")
         .add(
-            Operation::put(INVITATION, "invite", "Invite somebody to a room")
-                .about("He comes in with `putMember`, or declines with `uninvite`. For those who may add members.")
+            Operation::put(INVITATION, "invite", "Invite a user to a room")
+                .about("For callers who may add members. A user accepts with `putMember` or declines with `uninvite`.")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
             invite,
         )
         .add(
-            Operation::delete(INVITATION, "uninvite", "Take an invitation back, or decline it")
+            Operation::delete(INVITATION, "uninvite", "Withdraw or decline an invitation")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
@@ -52,15 +52,15 @@ pub(super) fn routes(table: Table) -> Table {
             invited,
         )
         .add(
-            Operation::read("/v1/me/invitations", "listInvitations", "List where the caller is invited")
+            Operation::read("/v1/me/invitations", "listInvitations", "List the caller's invitations")
                 .answers::<wire::InvitationList>(200),
             invitations,
         )
         .add(
-            Operation::put(BAN, "ban", "Ban somebody from a room")
+            Operation::put(BAN, "ban", "Ban a user from a room")
                 .about(
-                    "By owners and moderators, against strangers and plain members. He may neither read nor write there, \
-                     also if the room is public.",
+                    "Owners and moderators may ban non-members and ordinary members. A banned user can neither read \
+                     nor write in the room, even if it is public.",
                 )
                 .optional_json::<wire::NewBan>()
                 .errors(&[Code::Conflict])
@@ -81,8 +81,8 @@ pub(super) fn routes(table: Table) -> Table {
             bans,
         )
         .add(
-            Operation::post(REDACTIONS, "redactAllOf", "Redact everything that one person has said in a room")
-                .about("It goes on by itself, also after a failover; `listRedactions` says how far it is.")
+            Operation::post(REDACTIONS, "redactAllOf", "Redact all messages of one sender in a room")
+                .about("Runs in the background and survives a failover. `listRedactions` shows the progress.")
                 .json::<wire::NewRedactions>()
                 .accepted()
                 .errors(&[Code::Conflict, Code::Invalid])
@@ -90,7 +90,7 @@ pub(super) fn routes(table: Table) -> Table {
             redact_all,
         )
         .add(
-            Operation::read(REDACTIONS, "listRedactions", "Show how far such redactions are")
+            Operation::read(REDACTIONS, "listRedactions", "Show the progress of bulk redactions")
                 .answers::<wire::RedactionsList>(200),
             redactions,
         )
@@ -107,14 +107,14 @@ pub(super) fn routes(table: Table) -> Table {
             report,
         )
         .add(
-            Operation::read("/v1/reports", "listReports", "List what is reported and not dealt with yet")
+            Operation::read("/v1/reports", "listReports", "List the open reports")
                 .about("Oldest first. For admins.")
                 .list::<wire::ReportList>()
                 .errors(&[Code::Forbidden]),
             reports,
         )
         .add(
-            Operation::delete("/v1/reports/{report}", "closeReport", "Close a report that is dealt with")
+            Operation::delete("/v1/reports/{report}", "closeReport", "Close a report")
                 .segment::<wire::schema::Rev>("report", "The number of the report.")
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .no_content()
@@ -179,7 +179,7 @@ pub(super) async fn ban(call: Call) -> Result<Response, Problem> {
         None => None,
         Some(text) => {
             let ms = parse_ms(text).and_then(|ms| u64::try_from(ms).ok());
-            Some(ms.ok_or_else(|| Problem::bad_request("until must be a time as RFC 3339 writes it"))?)
+            Some(ms.ok_or_else(|| Problem::bad_request("until must be an RFC 3339 time"))?)
         }
     };
     let reason = body.reason;
@@ -228,7 +228,7 @@ pub(super) async fn redact_all(call: Call) -> Result<Response, Problem> {
             Sender::Name(name)
         }
         (None, Some(id)) => Sender::Id(UserId(id)),
-        _ => return Err(Problem::bad_request("give one of sender and sender_id")),
+        _ => return Err(Problem::bad_request("give exactly one of sender and sender_id")),
     };
     let intent = call.write_intent()?;
     let command = RedactAllOf {

@@ -1,4 +1,4 @@
-//! The nodes of the cluster: which ones there are to be.
+//! Routes to add nodes to the cluster and remove them.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -16,8 +16,8 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Cluster")
         .add(
-            Operation::post("/v1/cluster/nodes", "addNode", "Begin to add or replace a node")
-                .about("Its progress is in `GET /v1/cluster`.")
+            Operation::post("/v1/cluster/nodes", "addNode", "Start adding or replacing a node")
+                .about("`GET /v1/cluster` shows the progress.")
                 .json::<wire::NewNode>()
                 .admin()
                 .answers::<wire::Change>(202),
@@ -31,8 +31,8 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// Begins to add a node. 202: the rest takes as long as the node needs to catch up, and is seen in
-/// `GET /v1/cluster`.
+/// Starts adding a node and returns 202, because the new node still has to catch up. `GET /v1/cluster` shows the
+/// progress.
 pub(super) async fn add(call: Call) -> Result<Response, Problem> {
     let node: wire::NewNode = call.json()?;
     checks::new_node(&node)?;

@@ -1,4 +1,4 @@
-//! Where users are notified, and of what.
+//! Routes for push devices and notification settings.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -26,19 +26,22 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Notifications")
         .add(
-            Operation::read("/v1/push/key", "getPushKey", "Read the key that browsers subscribe with")
+            Operation::read("/v1/push/key", "getPushKey", "Read the public key for Web Push subscriptions")
                 .errors(&[Code::Conflict])
                 .answers::<wire::PushKey>(200),
             key,
         )
         .add(
-            Operation::read("/v1/me/devices", "listDevices", "List where the caller is notified")
+            Operation::read("/v1/me/devices", "listDevices", "List the caller's push devices")
                 .answers::<wire::DeviceList>(200),
             list,
         )
         .add(
-            Operation::put(PUSH, "putDevice", "Have notifications sent to a device")
-                .about("Give `url` or `web_push`. A user has up to 20 devices; each goes with the session that registered it.")
+            Operation::put(PUSH, "putDevice", "Register a device for notifications")
+                .about(
+                    "Give `url` or `web_push`. A user may have up to 20 devices. A device is removed when the session \
+                     that registered it ends.",
+                )
                 .segment::<wire::schema::Name>("device", DEVICE)
                 .json::<wire::PushTarget>()
                 .errors(&[Code::Forbidden, Code::Conflict])
@@ -55,12 +58,12 @@ pub(super) fn routes(table: Table) -> Table {
             |call| set(call, None),
         )
         .add(
-            Operation::read(SETTINGS, "getNotifications", "Read what the caller is notified of")
+            Operation::read(SETTINGS, "getNotifications", "Read the caller's notification settings")
                 .entity::<wire::NotificationSettings>(),
             settings,
         )
         .add(
-            Operation::put(SETTINGS, "putNotifications", "Choose what the caller is notified of")
+            Operation::put(SETTINGS, "putNotifications", "Set the caller's notification settings")
                 .json::<wire::NotificationSettings>()
                 .errors(&[Code::Forbidden, Code::Conflict])
                 .no_content()
@@ -72,7 +75,7 @@ pub(super) fn routes(table: Table) -> Table {
 async fn key(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let deadline = call.deadline()?;
-    // The caller must be somebody. The key itself is only for the node to read.
+    // This read only authenticates the caller. The node reads the stored key itself, because callers may not.
     let read = call.read(intent, GetPosition).await?;
     let public_key = match tokio::time::timeout_at(deadline.into(), web_push::vapid(&call.app)).await {
         Ok(Ok(vapid)) => vapid.public_key.clone(),
@@ -109,10 +112,10 @@ async fn put(call: Call) -> Result<Response, Problem> {
         _ => return Err(Problem::bad_request("give either url or web_push")),
     };
     let bad = |why: String| Problem::bad_request(format!("{field}: {why}"));
-    // The parser of URLs would drop some of these without a word.
+    // The URL parser would silently drop some of these characters.
     if url.len() > URL_BYTES_MAX || url.chars().any(|c| c.is_control() || c.is_whitespace()) {
         return Err(bad(format!(
-            "a URL has at most {URL_BYTES_MAX} bytes, and no white space"
+            "a URL must have at most {URL_BYTES_MAX} bytes and no white space"
         )));
     }
     call.app.outgoing.check(&url).map_err(bad)?;

@@ -1,5 +1,5 @@
-//! The page that every node serves: a chat for people, and the cluster for admins. With it comes the JavaScript client, so
-//! that a first program needs nothing but a node. Both are made in `api/web`, and compiled into the binary.
+//! Serves the web page, which has a chat for users and a cluster view for admins. Also serves the JavaScript client, so
+//! that a first program needs only a node. Both are built in `api/web` and compiled into the binary.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -11,21 +11,21 @@ use crate::problem::Problem;
 use crate::reply::{self, With};
 use crate::request::Call;
 
-/// The page asks its own node, and the others when that one dies.
+/// The HTML of the page. The page talks to the node that served it, and switches to another node if that one fails.
 const INDEX: &str = include_str!("../../web/dist/index.html");
-/// Where the page is told of them.
+/// The place in the HTML where the client URLs of all nodes are inserted.
 const NODES: &str = r#"name="quorate-nodes" content=""#;
 
 pub(super) fn routes(mut table: Table) -> Table {
     table = table.section("Page").add(
-        Operation::probe("/", "page", "A chat in the browser").text("text/html; charset=utf-8"),
+        Operation::probe("/", "page", "The chat page for browsers").text("text/html; charset=utf-8"),
         index,
     );
     for (path, id, summary, media_type, content) in [
         (
             "/page/app.js",
             "pageScript",
-            "The page's program",
+            "The page's script",
             "text/javascript; charset=utf-8",
             include_str!("../../web/dist/app.js"),
         ),
@@ -39,7 +39,7 @@ pub(super) fn routes(mut table: Table) -> Table {
         (
             "/page/app.css",
             "pageStyle",
-            "The page's style",
+            "The page's style sheet",
             "text/css; charset=utf-8",
             include_str!("../../web/dist/app.css"),
         ),
@@ -76,14 +76,14 @@ pub(super) async fn index(call: Call) -> Result<Response, Problem> {
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: {nodes}; \
          media-src 'self' {nodes}; connect-src 'self' {nodes}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     );
-    // An address of a node has no character that means something in HTML.
+    // No escaping is needed, because a node's URL contains no special HTML characters.
     let html = INDEX.replacen(NODES, &format!("{NODES}{nodes}"), 1);
     let policy = HeaderValue::try_from(policy)
-        .map_err(|_| Problem::internal("the address of a node does not fit into a header", false))?;
+        .map_err(|_| Problem::internal("the URL of a node is not a valid header value", false))?;
     Ok(asset("text/html; charset=utf-8", html).with(header::CONTENT_SECURITY_POLICY, policy))
 }
 
-/// Asked for again each time: another build of the node has another page.
+/// Builds the response for an asset. It sets `no-cache`, because another build of the node serves different assets.
 fn asset(media_type: &'static str, content: String) -> Response {
     reply::plain(StatusCode::OK, content)
         .with(header::CONTENT_TYPE, HeaderValue::from_static(media_type))

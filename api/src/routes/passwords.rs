@@ -1,4 +1,5 @@
-//! Other ways in than the own password: an admin opens a session, or lets somebody set a new password.
+//! Routes that give access without the user's password: an admin opens a session for a user, or allows a password
+//! reset.
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
@@ -15,7 +16,7 @@ use crate::reply::{self, With};
 use crate::request::{Call, SignIn};
 use crate::{checks, sign_in, time, token};
 
-/// Who gets the token by mail may read it tomorrow.
+/// The lifetime of a password reset token. It is a day, because a user who gets it by email may not read it sooner.
 const PASSWORD_TOKEN_TTL_MS: u64 = 24 * 60 * 60 * 1000;
 
 pub(super) fn routes(table: Table) -> Table {
@@ -27,7 +28,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "openSession",
                 "Sign a user in without a password",
             )
-            .about("For admins and root: the back end of an app, which knows its users.")
+            .about("For admins and root. Meant for an app's back end that authenticates its users itself.")
             .without_key()
             .optional_json::<wire::OpenSession>()
             .answers::<wire::Session>(201)
@@ -38,9 +39,9 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::post(
                 "/v1/users/{user}/password-reset",
                 "allowPassword",
-                "Let a user set a new password",
+                "Create a password reset token",
             )
-            .about("For admins and root. The token is good once, for a day, or until another is asked for.")
+            .about("For admins and root. The token works once. It expires after a day, or when a new one is made.")
             .without_key()
             .answers::<wire::PasswordToken>(201)
             .errors(&[Code::Forbidden, Code::Conflict]),
@@ -50,9 +51,9 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(
                 sign_in::PASSWORD_ROUTE,
                 "setPassword",
-                "Set a new password with a token for it",
+                "Set a new password with a reset token",
             )
-            .about("Without signing in. All sessions of the user end.")
+            .about("Needs no sign-in. Ends all sessions of the user.")
             .without_key()
             .json::<wire::NewPassword>()
             .errors(&[Code::Conflict])
@@ -136,7 +137,7 @@ pub(super) async fn set(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// An answer that nobody keeps.
+/// Builds a 201 response that contains a secret and therefore must not be cached.
 pub(super) fn secret<T: serde::Serialize>(answer: &T) -> Result<Response, Problem> {
     Ok(reply::json(StatusCode::CREATED, answer)?.with(header::CACHE_CONTROL, HeaderValue::from_static("no-store")))
 }

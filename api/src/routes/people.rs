@@ -1,4 +1,4 @@
-//! What one user decides about others, and about his own rooms.
+//! Routes for direct rooms, blocked users, and the caller's own room settings.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -19,8 +19,8 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("People")
         .add(
-            Operation::put("/v1/direct/{user}", "openDirect", "Open the direct room with somebody")
-                .about("It is made if there is none: 201.")
+            Operation::put("/v1/direct/{user}", "openDirect", "Open the direct room with a user")
+                .about("Creates the room and returns 201 if it does not exist yet.")
                 .entity::<wire::Room>()
                 .created::<wire::Room>()
                 .errors(&[Code::Forbidden, Code::Conflict, Code::Invalid])
@@ -29,21 +29,21 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(BLOCKED, "block", "Block a user")
-                .about("He can neither write to the caller directly, nor invite or mention him.")
+                .about("A blocked user cannot send the caller direct messages, invitations or mentions.")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
             block,
         )
         .add(
-            Operation::delete(BLOCKED, "unblock", "Block a user no longer")
+            Operation::delete(BLOCKED, "unblock", "Unblock a user")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),
             unblock,
         )
         .add(
-            Operation::read("/v1/me/blocked", "listBlocked", "List whom the caller has blocked")
+            Operation::read("/v1/me/blocked", "listBlocked", "List the users that the caller has blocked")
                 .answers::<wire::BlockedList>(200),
             blocked,
         )
@@ -51,7 +51,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(
                 "/v1/rooms/{room}/settings",
                 "putRoomSettings",
-                "Change the caller's settings of a room",
+                "Change the caller's settings for a room",
             )
             .json::<wire::RoomSettings>()
             .errors(&[Code::Conflict])

@@ -1,4 +1,4 @@
-//! Pinned messages.
+//! Routes for pinned messages.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -30,7 +30,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::put(ONE, "pinMessage", "Pin a message")
-                .about("By the room's owners and moderators. A message that is redacted is pinned no longer.")
+                .about("For the room's owners and moderators. Redacting a message also unpins it.")
                 .errors(&[Code::Conflict])
                 .no_content()
                 .also_in_transactions(),

@@ -1,4 +1,4 @@
-//! Who is typing, and who is there.
+//! Routes for typing indicators and presence.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -22,7 +22,7 @@ pub(super) const PRESENCE: Parameter = Parameter::repeated(
         json!({"type": "array", "maxItems": WATCHED_MAX, "items":
                {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
     },
-    "Up to 500 users whose `presence` events are to come too.",
+    "Also deliver the `presence` events of these users (at most 500).",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -34,21 +34,24 @@ pub(super) fn routes(table: Table) -> Table {
                 "putTyping",
                 "Tell the room that the caller is typing",
             )
-            .about("It lasts 6 s: say it again every 3. In rooms of up to 1000 members.")
+            .about("Expires after 6 s, so repeat it every 3 s. Ignored in rooms with more than 1000 members.")
             .json::<wire::Typing>()
             .no_content(),
             typing,
         )
         .add(
-            Operation::passing("/v1/presence", "putPresence", "Say whether the caller is there")
-                .about("Whoever follows a feed is online by himself. What is said here ends with his last feed.")
+            Operation::passing("/v1/presence", "putPresence", "Set the caller's presence")
+                .about(
+                    "A user with an open feed is online automatically. The state set here expires after the user's \
+                     last feed closes.",
+                )
                 .json::<wire::NewPresence>()
                 .errors(&[Code::Forbidden])
                 .no_content(),
             put,
         )
         .add(
-            Operation::read("/v1/presence", "getPresence", "Show who is there")
+            Operation::read("/v1/presence", "getPresence", "Show the presence of users")
                 .query(&[NAME])
                 .answers::<wire::PresenceList>(200),
             get,
@@ -78,7 +81,7 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
     if read.answer.id == UserId::ROOT {
         return Err(Problem::refused(quorate_state_machine::Rejection::new(
             Code::Forbidden,
-            "root is never there: ask with a user's token, or X-Quorate-User",
+            "root has no presence: use a user's token or X-Quorate-User",
         )));
     }
     call.app.say_here(read.answer.id, Some((state, status)));

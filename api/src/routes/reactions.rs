@@ -1,4 +1,4 @@
-//! Reactions to messages.
+//! Routes for reactions to messages.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -29,7 +29,7 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::put(ONE, "react", "React to a message")
                 .about(
-                    "A message takes 100 different reactions. The answer is the same if the reaction is there already.",
+                    "A message can have 100 different reactions. Repeating a reaction gives the same response.",
                 )
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
@@ -38,7 +38,7 @@ pub(super) fn routes(table: Table) -> Table {
             react,
         )
         .add(
-            Operation::delete(ONE, "unreact", "Take back a reaction")
+            Operation::delete(ONE, "unreact", "Remove a reaction")
                 .segment::<wire::ReactionKey>("key", KEY)
                 .errors(&[Code::Conflict])
                 .no_content()
@@ -92,10 +92,10 @@ fn shown(Reaction { key, count, mine }: Reaction) -> wire::Reaction {
     wire::Reaction { key, count, mine }
 }
 
-/// The field of a message on a page `with=reactions`.
+/// Appends the `reactions` field to a message's JSON, for pages requested `with=reactions`.
 pub(super) fn field(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
     let reactions: Vec<_> = on_page(page, seq)?.into_iter().map(shown).collect();
     out.extend_from_slice(b",\"reactions\":");
-    serde_json::to_writer(out, &reactions).expect("memory takes texts and numbers");
+    serde_json::to_writer(out, &reactions).expect("writing strings and numbers to memory cannot fail");
     Ok(())
 }

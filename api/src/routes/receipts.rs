@@ -1,4 +1,4 @@
-//! How far people have read.
+//! Routes for read receipts and unread counts.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -21,10 +21,10 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Receipts")
         .add(
-            Operation::put(OF_ROOM, "putReceipt", "Say how far the caller has read a room")
+            Operation::put(OF_ROOM, "putReceipt", "Set how far the caller has read a room")
                 .about(
-                    "`read` and `delivered` are seqs, and never go back. Sending a message says it too. The answer comes \
-                     within a second, when receipts of several people are written at once.",
+                    "`read` and `delivered` are seqs and never decrease. Sending a message also advances them. The \
+                     response may take up to a second, because the receipts of several users are written together.",
                 )
                 .json::<wire::Receipt>()
                 .errors(&[Code::Invalid])
@@ -37,8 +37,8 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            Operation::put("/v1/receipts", "putReceipts", "Say how far the caller has read his rooms")
-                .about("Up to 500 at once. Those that he is no member of are left out.")
+            Operation::put("/v1/receipts", "putReceipts", "Set how far the caller has read several rooms")
+                .about("Up to 500 rooms per request. Rooms that the caller is not a member of are skipped.")
                 .json::<wire::Receipts>()
                 .errors(&[Code::Invalid])
                 .no_content(),
@@ -48,14 +48,14 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::read(
                 "/v1/rooms/{room}/messages/{seq}/status",
                 "getMessageStatus",
-                "Show how many have got and read a message",
+                "Show how many members have received and read a message",
             )
             .answers::<wire::MessageStatus>(200),
             status,
         )
         .add(
-            Operation::read("/v1/unread", "getUnread", "Count all that is unread for the caller")
-                .about("In all rooms together: the number on an icon.")
+            Operation::read("/v1/unread", "getUnread", "Count the caller's unread messages")
+                .about("The total over all rooms, for example for the badge on an app icon.")
                 .answers::<wire::AllUnread>(200)
                 .errors(&[Code::Forbidden, Code::Conflict]),
             unread,
@@ -89,7 +89,7 @@ pub(super) async fn put(call: Call) -> Result<Response, Problem> {
     commit(&call, receipts).await
 }
 
-/// It waits for others, so that one entry of the log has the receipts of many.
+/// Writes the receipts. The write may be delayed, so that one log entry holds the receipts of many users.
 async fn commit(call: &Call, receipts: PutReceipts) -> Result<Response, Problem> {
     check(&receipts.rooms).map_err(Problem::refused)?;
     let intent = call.write_intent()?;

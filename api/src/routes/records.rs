@@ -1,4 +1,4 @@
-//! Records: JSON values under a collection and a key.
+//! Routes for records, which are JSON values stored under a collection and a key.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -23,7 +23,7 @@ const PREFIX: Parameter = Parameter {
     ..Parameter::optional(
         "prefix",
         || json!({"type": "string", "maxLength": KEY_BYTES_MAX}),
-        "Only the keys that begin with this.",
+        "Only the keys that begin with this prefix.",
     )
 };
 
@@ -38,8 +38,8 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Records")
         .add(
-            in_collection(Operation::put(ONE, "putRecord", "Make a record, or replace it"))
-                .about("For admins and services. Every write has a new revision, also one of the same value.")
+            in_collection(Operation::put(ONE, "putRecord", "Create or replace a record"))
+                .about("For admins and services. Every write gets a new revision, even if the value is unchanged.")
                 .json::<wire::PutRecord>()
                 .entity::<wire::Record>()
                 .errors(&[Code::Conflict])
@@ -63,7 +63,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "listRecords",
                 "List a collection",
             ))
-            .about("By key. A page is one consistent state.")
+            .about("Sorted by key. Each page is read from one consistent state.")
             .query(&[PREFIX])
             .list::<wire::RecordList>(),
             list,
@@ -99,7 +99,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
     let (collection, key) = path(&call)?;
     let read = call.read(intent, GetRecord { collection, key }).await?;
     let rev = read.answer.rev.0;
-    // With a ttl, what is shown changes under the same revision.
+    // Never respond with 304 for a record with a ttl, because `expires_in_ms` changes under the same revision.
     let response = match read.answer.ttl.is_none() && headers::has_revision(&call.parts.headers, rev) {
         true => reply::unchanged(),
         false => reply::object(StatusCode::OK, shown(read.answer, call.app.replica.status().elapsed_ms)),
@@ -135,7 +135,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
     Ok(with_next_link(response, &call, &params, next_cursor.as_deref()))
 }
 
-/// A [`wire::Record`].
+/// Renders a record as the JSON of a [`wire::Record`].
 fn shown(record: Record, now_ms: u64) -> Object {
     Object::default()
         .field("collection", &record.collection)

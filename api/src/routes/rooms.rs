@@ -1,4 +1,4 @@
-//! Rooms.
+//! Routes to create, list, read, update and delete rooms.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -23,18 +23,18 @@ const LIST: List = List('r');
 const EVERY: Parameter = Parameter::optional(
     "all",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "`true`: the rooms of everybody. For admins.",
+    "If `true`, list all rooms, not only the caller's. For admins.",
 );
 
 const PUBLIC: Parameter = Parameter::optional(
     "public",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "`true`: the rooms that anybody may join.",
+    "If `true`, list the rooms that anybody may join.",
 );
 const WORDS: Parameter = Parameter::optional(
     "q",
     || json!({"type": "string", "maxLength": 256}),
-    "Of these, those with this in name or title. A page may have fewer, and a `next_cursor`.",
+    "With `public=true`, only rooms with this text in their name or title. A short page may have a `next_cursor`.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -44,7 +44,7 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Rooms")
         .add(
             Operation::post(ALL, "createRoom", "Create a room")
-                .about("The creator is its owner, except root, who is never a member.")
+                .about("The creator becomes the owner, except for root, which is never a member of a room.")
                 .json::<wire::NewRoom>()
                 .created::<wire::Room>()
                 .errors(&[Code::AlreadyExists, Code::Conflict, Code::Invalid])
@@ -116,7 +116,7 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
     let wanted = params.get(WORDS.name).unwrap_or_default().to_owned();
     if !is_public && !wanted.is_empty() || is_public && all {
         return Err(Problem::bad_request(
-            "q goes with public=true, and all=true with neither",
+            "q requires public=true, and all=true cannot be combined with either of them",
         ));
     }
     let read = match is_public {

@@ -1,4 +1,5 @@
-//! Search: the state says where the caller may search, the index suggests messages, and the state has the last word.
+//! The search route. The state determines where the caller may search, the search index suggests messages, and each
+//! suggestion is then checked against the state.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -22,27 +23,28 @@ use crate::{checks, message};
 
 const LIST: List = List('s');
 const QUERY_CHARS_MAX: usize = 256;
-/// So many more messages than a page has are suggested, because some may have changed or gone.
+/// The number of extra suggestions to request beyond the page size, because some messages may have been changed or
+/// removed since they were indexed.
 const SPARE: usize = 100;
 
 const PARAMETERS: [Parameter; 6] = [
     Parameter::required(
         "q",
         || json!({"type": "string", "minLength": 1, "maxLength": QUERY_CHARS_MAX, "examples": ["tea"]}),
-        "Words that a message must all have, in any case and with any accents; those in double quotes side by side.",
+        "Words that a message must all contain. Case and accents are ignored. Put a phrase in double quotes.",
     ),
     Parameter::optional(
         "room",
         name,
-        "Only this room, which may be any that the caller can read.",
+        "Search only this room. It can be any room that the caller may read.",
     ),
-    Parameter::optional("sender", name, "Only messages of this user."),
+    Parameter::optional("sender", name, "Only messages sent by this user."),
     Parameter::optional("before", time, "Only messages sent before this time."),
     Parameter::optional("after", time, "Only messages sent at this time or later."),
     Parameter::optional(
         "order",
         || json!({"type": "string", "enum": ["best", "newest"], "default": "best"}),
-        "`best`: short messages and those that have the words often come first.",
+        "The order of the results. `best` prefers short messages and messages that contain the words often.",
     ),
 ];
 
@@ -57,7 +59,7 @@ fn time() -> Value {
 pub(super) fn routes(table: Table) -> Table {
     table.section("Search").add(
         Operation::read("/v1/search", "search", "Search messages")
-            .about("In the rooms that the caller is a member of; for root, in all. 409 on a node with `--search off`.")
+            .about("Searches the caller's rooms, or all rooms for root. Returns 409 on a node with `--search off`.")
             .query(&PARAMETERS)
             .errors(&[Code::NotFound, Code::NotAMember, Code::Banned, Code::Conflict])
             .list::<wire::SearchPage>(),
@@ -88,7 +90,7 @@ async fn search(call: Call) -> Result<Response, Problem> {
     let suggested = index.suggest(request, scope.position, intent.options.deadline).await;
     let Suggested { ranks, complete } = suggested.map_err(|busy| Problem::new(Kind::Overloaded, busy.to_string()))?;
 
-    // The first read has brought this node's state as far as was asked for.
+    // A local read is enough, because the first read already waited for a state that is new enough.
     intent.options.level = Level::Local;
     let question = GetHits {
         suggested: ranks.iter().map(|rank| rank.id).collect(),
@@ -101,7 +103,8 @@ async fn search(call: Call) -> Result<Response, Problem> {
         call.note_look_into(intent.caller()?, Some(hit.message.room.clone()));
     }
 
-    // A cursor only names a message that is shown: another one would tell what a redacted message has said.
+    // Build the cursor only from a returned message. The rank of any other suggestion could reveal what a redacted
+    // message contained.
     let more = more || ranks.len() == limit + SPARE;
     let next_cursor = hits.last().filter(|_| more).map(|hit| cursor_of(ranks[hit.place]));
     let complete = complete && !(more && hits.is_empty());
@@ -135,7 +138,7 @@ fn name_of(params: &Params, what: &str) -> Result<Option<String>, Problem> {
 }
 
 fn time_of(params: &Params, what: &str) -> Result<Option<u64>, Problem> {
-    let bad = || Problem::bad_request(format!("{what} must be a time as RFC 3339 writes it"));
+    let bad = || Problem::bad_request(format!("{what} must be an RFC 3339 time"));
     let ms = params
         .get(what)
         .map(|text| parse_ms(text).ok_or_else(bad))
@@ -155,11 +158,11 @@ fn rank_of(cursor: &str, order: Order) -> Result<Rank, Problem> {
             let id = (RoomId(room), Seq(seq));
             Ok(Rank { score, sent_at_ms, id })
         }
-        _ => Err(Problem::bad_request("the cursor is not one of this list")),
+        _ => Err(Problem::bad_request("the cursor is not valid for this list")),
     }
 }
 
-/// A [`wire::SearchResult`].
+/// Renders a hit as the JSON of a [`wire::SearchResult`].
 fn shown(hit: Hit<Vec<Part>>) -> Object {
     let part = |Part { text, is_match }| wire::ExcerptPart { text, is_match };
     Object::default()

@@ -1,4 +1,4 @@
-//! The registry of services: heartbeats, and discovery by long poll.
+//! Routes for the service registry: registration, heartbeats, and discovery by long poll.
 
 use std::time::Duration;
 
@@ -27,12 +27,12 @@ const LIST: List = List('e');
 const HEALTHY: Parameter = Parameter::optional(
     "healthy",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "`true`: leave out the instances that are `critical`.",
+    "If `true`, leave out the instances that are `critical`.",
 );
 const POSITION: Parameter = Parameter::optional(
     "position",
     || json!({"type": "string", "format": "quorate-position", "examples": ["1.1.907"]}),
-    "Of an earlier answer: wait up to `wait_ms` for the service to change after it.",
+    "The `position` of an earlier response. The request waits up to `wait_ms` for the service to change after it.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -49,7 +49,7 @@ pub(super) fn routes(table: Table) -> Table {
             named(Operation::put(
                 ONE,
                 "putInstance",
-                "Register an instance, or say that it lives",
+                "Register an instance, or send its heartbeat",
             ))
             .about("For admins and services. Repeat the request every third of `ttl_ms`.")
             .json::<wire::PutInstance>()
@@ -71,7 +71,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "getService",
                 "Find the instances of a service",
             ))
-            .about("An unknown service has none. A heartbeat is no change.")
+            .about("An unknown service has no instances. A heartbeat does not count as a change.")
             .query(&[HEALTHY, POSITION, WAIT_MS])
             .answers::<wire::Service>(200),
             get,
@@ -122,7 +122,7 @@ async fn get(call: Call) -> Result<Response, Problem> {
         healthy: params.flag(HEALTHY.name)?.then_some(true),
     };
     if let Some(seen) = seen {
-        // This node may be behind the one that gave it.
+        // This node may lag behind the node that returned the position.
         intent.wait_for(seen);
     }
     let until = Instant::now() + Duration::from_millis(wait_ms);
@@ -132,11 +132,11 @@ async fn get(call: Call) -> Result<Response, Problem> {
         call.waiting().await?;
         intent.options.level = Level::Local;
         while read.answer.rev <= seen.revision {
-            // Those who wait are many, and an answer may be large: none is held meanwhile.
+            // Free the result while waiting, because it may be large and many requests may be waiting.
             drop(read);
             let woken = watch.wait(until).await;
             intent.options.deadline = call.deadline()?;
-            // If the session has ended, this says so.
+            // This read fails with the right error if the session has ended.
             read = call.read(intent.clone(), asked.clone()).await?;
             match woken {
                 Woken::Hint => {}
@@ -172,7 +172,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
     Ok(with_next_link(response, &call, &params, list.next_cursor.as_deref()))
 }
 
-/// A [`wire::Instance`].
+/// Renders an instance as the JSON of a [`wire::Instance`].
 fn shown(instance: Instance) -> Object {
     let health = match instance.health {
         Health::Passing => wire::InstanceHealth::Passing,

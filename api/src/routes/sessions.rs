@@ -1,4 +1,4 @@
-//! Signing in and out.
+//! Routes to sign in, sign out and manage sessions.
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode, header};
@@ -24,7 +24,7 @@ use crate::{checks, shown, sign_in, time, token};
 const USER: Parameter = Parameter::optional(
     "user",
     || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
-    "Whose; the caller's without it. Those of others are for admins and root.",
+    "The user who owns the sessions. Defaults to the caller. Only admins and root may name another user.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
@@ -33,9 +33,9 @@ pub(super) fn routes(table: Table) -> Table {
         .add(
             Operation::post(sign_in::ROUTE, "signIn", "Sign in")
                 .about(
-                    "With a password, or with a token (JWT) of another system that the nodes know. The answer's token says who \
-                     asks, on every node, until the session ends. It is not told again. A JWT that comes with a session's token \
-                     lets that session last longer.",
+                    "Takes a password, or a JWT from a configured issuer. The returned token identifies the caller on \
+                     every node until the session ends, and is shown only once. Sending a JWT together with a \
+                     session token extends that session.",
                 )
                 .without_key()
                 .json::<wire::SignIn>()
@@ -56,7 +56,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read("/v1/sessions", "listSessions", "List the caller's sessions")
-                .about("The oldest first; without their tokens.")
+                .about("Oldest first. Tokens are not included.")
                 .query(&[USER])
                 .answers::<wire::SessionList>(200)
                 .errors(&[Code::Forbidden, Code::NotFound]),
@@ -76,8 +76,8 @@ pub(super) fn routes(table: Table) -> Table {
             delete,
         )
         .add(
-            Operation::read("/v1/me", "getMe", "Say who asks")
-                .about("Whom a token, or `X-Quorate-User`, stands for; `root` for the administrator.")
+            Operation::read("/v1/me", "getMe", "Show who the caller is")
+                .about("Returns the user identified by the token or `X-Quorate-User`, or `root` for the administrator.")
                 .answers::<wire::Me>(200),
             me,
         )
@@ -136,15 +136,15 @@ fn user(params: &Params) -> Result<Option<String>, Problem> {
     Ok(user)
 }
 
-/// A password becomes a token. A wrong password, a user without one and no such user are answered alike, and
-/// take the same time.
+/// Exchanges a password for a session token. A wrong password, a user without a password and an unknown user all get
+/// the same response after the same time.
 pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     let wire::NewSession { user, password, device } = match call.json()? {
         wire::SignIn::Password(session) => session,
         wire::SignIn::Jwt(session) => return identities::sign_in(&call, session).await,
     };
-    // A keyboard may write é as two characters; names are kept in NFC.
-    // NFC does not bring more characters than these down to the length of a name.
+    // Names are stored in NFC, but a keyboard may send é as two characters. Cutting the input first is safe, because
+    // NFC cannot shrink a longer input to the length of a valid name.
     let user: String = user.chars().take(4 * NAME_BYTES_MAX).nfc().collect();
     let sign_in = call.sign_in()?;
     checks::name("user", &user)?;
@@ -164,7 +164,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     let has_password = password_hash.is_some();
     let Some(password_hash) = password_hash.filter(|_| verified) else {
         let problem = Problem::unauthenticated("the user or the password is wrong");
-        // People type their password where their name belongs: only the name of a user may be told.
+        // Users sometimes type their password into the name field, so audit the name only if it is a known user's.
         refused(
             has_password.then_some(About::User(user)).into_iter().collect(),
             &problem,
@@ -175,7 +175,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     let token = token::new();
     let command = CreateSession {
         user,
-        // Should it be another one by the time this is applied, nobody is signed in.
+        // The sign-in is refused if the password has changed by the time this command is applied.
         password_hash,
         token: token::hash(&token),
         device,
@@ -196,7 +196,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
 
 /// Ends the session that the request is made with.
 pub(super) async fn delete_current(call: Call) -> Result<Response, Problem> {
-    // Who has signed out cannot ask again, so a key would have nothing to answer.
+    // Ignore the idempotency key. The token is invalid after the sign-out, so a retry could not be replayed.
     let intent = call.write_intent()?.without_key();
     let committed = call.write(intent, EndSession).await?;
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))

@@ -1,4 +1,4 @@
-//! The door of a WebSocket: a read that says who asks, after which the connection carries frames.
+//! The route that opens a WebSocket. It authenticates the caller with a read and then upgrades the connection.
 
 use std::sync::Arc;
 
@@ -24,10 +24,10 @@ pub(super) fn routes(table: Table) -> Table {
             "Send many messages, and follow the feed, over one WebSocket",
         )
         .about(
-            "RFC 6455 over HTTP/1.1; frames are JSON objects in text frames, `x-quorate-frames` says which. Many \
-                 requests may be in flight; each is answered under the `id` that the client gave it, in any order, by \
-                 the same rules and with the same problems as over HTTP. A page in a browser offers the subprotocols \
-                 `quorate.v1` and `bearer.TOKEN`.",
+            "RFC 6455 over HTTP/1.1. Each frame is a JSON object in a text frame; `x-quorate-frames` lists them. \
+             Many requests may be in flight. Responses arrive in any order and carry the `id` that the client \
+             chose. The rules and errors are the same as over HTTP. A browser page authenticates by offering the \
+             subprotocols `quorate.v1` and `bearer.TOKEN`.",
         )
         .without_min_position()
         .socket::<SocketFrame<'_>, SocketNews>(),
@@ -36,18 +36,18 @@ pub(super) fn routes(table: Table) -> Table {
 }
 
 pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
-    // `level` is taken, as by every read, but there is only one: whoever is known is let in.
+    // `level` is accepted, as for every read, but has no effect. Any authenticated caller may open a socket.
     let params = call.params()?;
     let intent = call.read_intent(&params)?;
     let handshake = Handshake::of(&call.parts.headers)?;
     check_origin(&call.parts.headers)?;
     let caller = intent.authenticated(&call).await?.caller()?;
-    // From now on this node knows the session, if it is one.
+    // After the authentication above, this node's state contains the caller's session, if there is one.
     let rate_key = known::rate_key(&call.app, &call.parts.headers).await;
     let limited_caller = known::limited_caller(&call.app, &call.parts.headers).await;
     let place = call.app.places.take(Class::Socket, limited_caller.as_ref())?;
     if call.parts.method != Method::GET {
-        // axum answers HEAD like GET; but this GET is more than its answer.
+        // axum routes HEAD to the GET handler, but a HEAD request must not upgrade the connection.
         return Err(Problem::bad_request("a WebSocket is opened with GET"));
     }
     let session = Session {
@@ -58,14 +58,14 @@ pub(super) async fn open(mut call: Call) -> Result<Response, Problem> {
         request_id: call.request_id.clone(),
     };
     let withdrawn = crate::revocation::withdrawn(&call.app, &call.parts.headers);
-    // Both are there on every connection of HTTP/1.1; a router without sockets has neither.
+    // Every HTTP/1.1 connection provides both extensions. A router that is called without a connection has neither.
     let extensions = &mut call.parts.extensions;
     if let (Some(connection), Some(upgrade)) = (extensions.get::<Upgrade>().cloned(), extensions.remove::<OnUpgrade>())
     {
         connection.go_on_with(session.serve(upgrade, place, withdrawn));
     }
     let mut response = handshake.response();
-    // Whatever stands between takes no answer of another connection for this one's.
+    // Stop proxies from caching this response and reusing it for another connection.
     response
         .headers_mut()
         .insert(header::CACHE_CONTROL, http::HeaderValue::from_static("no-store"));

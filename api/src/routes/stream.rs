@@ -1,4 +1,4 @@
-//! The stream of a room: Server-Sent Events, resumed on any node from any position.
+//! The route that streams a room as Server-Sent Events. A client can resume the stream on any node, from any position.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,9 +24,9 @@ pub(super) fn routes(table: Table) -> Table {
     table.section("Streams").add(
         Operation::read("/v1/rooms/{room}/stream", "streamRoom", "Follow a room")
             .about(
-                "Server-Sent Events. With `after` the messages behind that seq come first; with `Last-Event-ID` the \
-                 stream goes on behind that event, on any node; with neither it begins now. A stream that says where it \
-                 begins needs no leader.",
+                "Server-Sent Events. With `after`, the stream starts with the messages after that seq. With \
+                 `Last-Event-ID`, it resumes after that event, on any node. With neither, it delivers only new \
+                 events. A stream with a starting point works without a leader.",
             )
             .query(&[super::messages::AFTER])
             .header(LAST_EVENT_ID)
@@ -43,10 +43,10 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
     let room = call.name("room")?;
     let caller = intent.caller()?;
 
-    // A browser sends `Last-Event-ID` with the URL it began with, so it wins over `after`.
+    // `Last-Event-ID` overrides `after`, because a reconnecting browser sends it together with the original URL.
     let cursor = match (resumed, after) {
         (Some(position), _) => {
-            // This node may be behind the one that gave it.
+            // This node may lag behind the node that returned the position.
             intent.wait_for(position);
             RoomCursor::After(position)
         }
@@ -74,7 +74,8 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         room,
         caller,
         origin: call.origin(false),
-        // The streams of a service are those of many people, so its slow readers must not hold up the others.
+        // A service streams for many users, so it is not treated as one caller. Otherwise its slow readers would delay
+        // the others.
         rate_key: known::ordinary_caller(&call.app, &call.parts.headers).await,
         room_id,
         cursor,
@@ -87,21 +88,24 @@ pub(super) async fn open(call: Call) -> Result<Response, Problem> {
         .with_position(position))
 }
 
-/// How long a stream that can go on without a leader waits for one, if the node knows none.
+/// How long a resumed stream waits for a leader, if this node knows none, before it falls back to the local state.
 const LEADER_WITHIN: Duration = Duration::from_secs(1);
 
 struct Opened {
     room_id: RoomId,
-    /// None: it is large, and the stream reads it in its turn.
+    /// The first page of changes. `None` if it is large, in which case the stream reads it later with a permit.
     page: Option<RoomChanges>,
     position: Position,
 }
 
-/// The level of a read, as the answer's header says it.
+/// The level of a read, as reported in the response header.
 type LevelName = &'static str;
 
-/// A browser's `EventSource` gives up for good after one 503. So a reader who says where he is goes on with this
-/// node's own state if no fresh one is to be had: never from before his place, and without a gap.
+/// Reads the first page of a stream.
+///
+/// A browser's `EventSource` stops reconnecting after a single 503. So if the reader gave a starting point and a
+/// linearizable read is not possible, this falls back to the local state. The stream still neither repeats nor skips
+/// events.
 async fn first_page(
     call: &Call,
     intent: ReadIntent,
@@ -116,18 +120,19 @@ async fn first_page(
     match changes(call, fresh, room, cursor).await {
         Ok(opened) => Ok((opened, if is_local { "local" } else { "linearizable" })),
         Err(problem) if problem.is_not_fresh() && cursor != RoomCursor::Now && !is_local => {
-            // What this node refuses by itself may be out of date: the caller hears that it cannot tell.
+            // A refusal from the local state may be out of date, so return the original error instead.
             Ok((go_on_alone(call, intent, room, cursor).await.ok_or(problem)?, "local"))
         }
         Err(problem) => Err(problem),
     }
 }
 
-/// From this node's own state; none if that does not reach to the reader's place, or does not admit him.
+/// Reads the first page from the local state. Returns `None` if that state has not reached the reader's starting point,
+/// or denies the reader access.
 async fn go_on_alone(call: &Call, mut intent: ReadIntent, name: &str, cursor: RoomCursor) -> Option<Opened> {
     intent.options.level = Level::Local;
     if let RoomCursor::AfterSeq(seq) = cursor {
-        // A position is waited for, but of a seq only the room says whether it is there.
+        // A read can wait for a position but not for a seq, so check that the room has reached the seq.
         let asked = GetRoom { room: name.to_owned() };
         let read = call.read(intent.clone(), asked).await.ok()?;
         if read.answer.last_seq < seq {
@@ -139,7 +144,7 @@ async fn go_on_alone(call: &Call, mut intent: ReadIntent, name: &str, cursor: Ro
 
 async fn changes(call: &Call, mut intent: ReadIntent, room: &str, after: RoomCursor) -> Result<Opened, Problem> {
     if after != RoomCursor::Now {
-        // Streams that wait for a fresh state are woken together, so they are paced after that.
+        // All streams that wait for a fresh state wake up at the same moment, so pace them after this read.
         call.read(intent.clone(), GetPosition).await?;
         intent.options.level = Level::Present;
         call.app.turns.pace().await;

@@ -1,4 +1,4 @@
-//! Threads.
+//! Routes to list threads, read them, and mark them as read.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -23,13 +23,13 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Threads")
         .add(
             Operation::read("/v1/rooms/{room}/threads", "listThreads", "List the threads of a room")
-                .about("Those with the newest answers first.")
+                .about("Sorted by the latest reply, newest first.")
                 .list::<wire::ThreadList>(),
             list,
         )
         .add(
             Operation::read("/v1/rooms/{room}/threads/{seq}", "getThread", "Read a thread")
-                .about("The message with this seq, and its answers, oldest first.")
+                .about("Returns the message with this seq and its replies, oldest first.")
                 .list::<wire::ThreadPage>(),
             get,
         )
@@ -37,9 +37,9 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::put(
                 "/v1/rooms/{room}/threads/{seq}/read",
                 "readThread",
-                "Say how far the caller has read a thread",
+                "Set how far the caller has read a thread",
             )
-            .about("It never goes back.")
+            .about("The read marker never moves backwards.")
             .json::<wire::ThreadRead>()
             .errors(&[Code::Invalid])
             .no_content(),
@@ -94,7 +94,7 @@ pub(super) async fn read(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// A [`wire::Thread`].
+/// Renders a thread as the JSON of a [`wire::Thread`].
 fn shown(thread: Thread) -> Object {
     Object::default()
         .object("message", message::message(thread.message))
@@ -104,7 +104,7 @@ fn shown(thread: Thread) -> Object {
         .field("unread", &thread.unread)
 }
 
-/// The fields of a message on a page `with=replies`.
+/// Appends the `replies` and `last_reply` fields to a message's JSON, for pages requested `with=replies`.
 pub(super) fn field(page: &StoredPage<'_>, seq: Seq, out: &mut Vec<u8>) -> Result<(), Fatal> {
     if let Some((replies, Seq(last))) = on_page(page, seq)? {
         out.extend_from_slice(format!(",\"replies\":{replies},\"last_reply\":{last}").as_bytes());

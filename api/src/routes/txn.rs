@@ -1,5 +1,5 @@
-//! Transactions. The operations' own handlers make the commands and write the results (see `step`); here they become one
-//! command of the log and one answer.
+//! The transaction route. Each operation's normal handler builds its command and its result (see `step`). This module
+//! combines them into one log command and one response.
 
 use std::sync::Arc;
 
@@ -25,10 +25,10 @@ pub(super) fn routes(mut table: Table) -> Table {
     table.section("Transactions").add(
         Operation::post("/v1/txn", "transact", "Apply several writes, all or none")
             .about(
-                "For admins and services. If all conditions hold, `then` runs, otherwise `else`. An operation is one of \
-                 those with `x-quorate-in-transactions`, without a password and without a wait. If one is refused, the \
-                 answer is its error, and `detail` begins with its place, such as `then[0]`. Each operation of the longer \
-                 branch counts as a request.",
+                "For admins and services. If all conditions hold, `then` runs, otherwise `else`. Only operations \
+                 marked `x-quorate-in-transactions` are allowed, and they may not set a password or wait. If an \
+                 operation is refused, the response is its error, and `detail` begins with its index, such as \
+                 `then[0]`. Each operation of the longer branch counts as one request for the rate limit.",
             )
             .json::<wire::Txn>()
             .answers::<wire::TxnOutcome>(200)
@@ -51,10 +51,10 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
     let operations = txn.then.0.len().max(txn.otherwise.0.len());
     if txn.conditions.0.len() > CONDITIONS_MAX || operations > OPERATIONS_MAX {
         return Err(Problem::bad_request(format!(
-            "a transaction has at most {CONDITIONS_MAX} conditions, and {OPERATIONS_MAX} operations in each branch"
+            "a transaction may have at most {CONDITIONS_MAX} conditions, and {OPERATIONS_MAX} operations in each branch"
         )));
     }
-    // Before the operations, which read some of the same headers.
+    // Check the headers before starting the operations, which read some of the same headers.
     let intent = call.write_intent()?;
     let rate = front::check_rate_of_more(&call.app, &call.parts, operations.saturating_sub(1) as u32).await?;
     let (then, then_paused) = begin(&routes, &call, true, txn.then).await?;
@@ -64,7 +64,7 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
         conditions.map(|(index, one)| condition(&one.0).map_err(|wrong| wrong.about(&format!("if[{index}]"))));
     let conditions = conditions.collect::<Result<_, _>>()?;
 
-    // Once it is applied, its answer cannot be refused any more.
+    // Reserve memory for the response now, because the request cannot be refused after it is applied.
     let answer_bytes = call.body.len() + answer_bytes(&then).max(answer_bytes(&otherwise));
     let mut share = known::share_for(&call.app, &call.parts.headers, answer_bytes).await;
     call.app.answers.grow(&mut share, answer_bytes)?;
@@ -90,7 +90,7 @@ async fn transact(call: Call, routes: Arc<[Route]>) -> Result<Response, Problem>
     Ok(response.with_commit(&committed))
 }
 
-/// The commands of one branch, and their handlers.
+/// Starts the operations of one branch, and returns their commands and their paused handlers.
 async fn begin(
     routes: &[Route],
     call: &Call,
@@ -112,9 +112,9 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
         _ => return Err(Problem::bad_request("give either rev or absent: true")),
     };
     if condition.path.contains(['?', '#']) {
-        return Err(Problem::bad_request("the path of a condition has no query"));
+        return Err(Problem::bad_request("a condition's path must not have a query or fragment"));
     }
-    // One more than the longest path has.
+    // Split into at most one segment more than the longest valid path has.
     let subject = match *condition.path.splitn(7, '/').collect::<Vec<_>>() {
         ["", "v1", "records", collection, key] => Subject::Record {
             collection: name_in_path("collection", collection)?,
@@ -142,12 +142,12 @@ fn condition(condition: &wire::TxnCondition) -> Result<Condition, Problem> {
     Ok(Condition { subject, rev })
 }
 
-/// About how long the results can be, besides what they repeat of the request.
+/// Estimates the maximum size of the results, not counting data that they repeat from the request.
 fn answer_bytes(commands: &[Command]) -> usize {
     let of_one = |command: &Command| match command {
-        // All candidates, and the leader's data.
+        // The result contains all candidates and the leader's data.
         Command::PutCandidate(_) => 32 << 10,
-        // Attributes that are stored already.
+        // These results contain attributes that are already stored.
         Command::EditMessage(_) => 80 << 10,
         Command::UpdateUser(_) | Command::UpdateRoom(_) | Command::OpenDirect(_) => 24 << 10,
         _ => 1 << 10,
@@ -155,7 +155,7 @@ fn answer_bytes(commands: &[Command]) -> usize {
     commands.iter().map(of_one).sum()
 }
 
-/// The handler of a refused operation may add to the error, as that of a lock names the holders.
+/// Passes the error to the handler of the refused operation, which may add details, such as the holders of a lock.
 async fn as_its_operation_says(problem: Problem, then: Vec<Paused>, otherwise: Vec<Paused>) -> Problem {
     for (is_then, branch) in [(true, then), (false, otherwise)] {
         for (index, paused) in branch.into_iter().enumerate() {
@@ -167,9 +167,9 @@ async fn as_its_operation_says(problem: Problem, then: Vec<Paused>, otherwise: V
     problem
 }
 
-/// As [`wire::TxnOutcome`] would be, with the bodies as the handlers have written them.
+/// Builds the JSON of a [`wire::TxnOutcome`] from the response bodies of the handlers.
 async fn written(committed: &Committed<Transacted>, paused: Vec<Paused>) -> Result<Vec<u8>, Problem> {
-    let defect = || Problem::internal("the transaction was applied, but its answer could not be written", true);
+    let defect = || Problem::internal("the transaction was applied, but encoding its response failed", true);
     let mut out = format!("{{\"succeeded\":{},\"results\":[", committed.done.succeeded).into_bytes();
     for (index, (paused, done)) in paused.into_iter().zip(&committed.done.results).enumerate() {
         let outcome = committed.with(done.clone());

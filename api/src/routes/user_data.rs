@@ -1,4 +1,4 @@
-//! What users keep for themselves.
+//! Routes for private data, which are JSON values that only their owner can read.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -16,22 +16,22 @@ use crate::{checks, headers};
 
 pub(super) fn routes(table: Table) -> Table {
     const ONE: &str = "/v1/me/data/{name}";
-    const KEY: &str = "The caller's name for it, percent-encoded.";
+    const KEY: &str = "The key of the value, percent-encoded.";
     table
         .section("Private data")
         .add(
-            Operation::read("/v1/me/data", "listData", "List what the caller keeps").answers::<wire::DataList>(200),
+            Operation::read("/v1/me/data", "listData", "List the caller's data keys").answers::<wire::DataList>(200),
             list,
         )
         .add(
-            Operation::read(ONE, "getData", "Read what the caller keeps under a key")
+            Operation::read(ONE, "getData", "Read a private value")
                 .segment::<wire::schema::Name>("name", KEY)
                 .entity::<wire::Data>(),
             get,
         )
         .add(
-            Operation::put(ONE, "putData", "Keep something for the caller")
-                .about("Any JSON but null, up to 64 KiB; 100 keys and 1 MiB a user. Nobody else reads it.")
+            Operation::put(ONE, "putData", "Store a private value")
+                .about("Any JSON except null, up to 64 KiB. Each user has 100 keys and 1 MiB. Nobody else can read it.")
                 .segment::<wire::schema::Name>("name", KEY)
                 .json::<wire::NewData>()
                 .errors(&[Code::Conflict])
@@ -40,7 +40,7 @@ pub(super) fn routes(table: Table) -> Table {
             put,
         )
         .add(
-            Operation::delete(ONE, "deleteData", "Delete what the caller keeps under a key")
+            Operation::delete(ONE, "deleteData", "Delete a private value")
                 .segment::<wire::schema::Name>("name", KEY)
                 .errors(&[Code::Conflict])
                 .no_content()

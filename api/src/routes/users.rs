@@ -1,4 +1,4 @@
-//! Users.
+//! Routes to create, list, read, update and delete users.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -35,12 +35,12 @@ pub(super) const NAME: Parameter = Parameter::repeated(
         json!({"type": "array", "maxItems": USERS_FOUND_MAX, "items":
                {"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}})
     },
-    "This user; may be there several times. The answer has those that there are, and no further page.",
+    "A user name to look up. May be repeated. Unknown users are left out, and the response has only one page.",
 );
 const ID: Parameter = Parameter::repeated(
     "id",
     || json!({"type": "array", "maxItems": USERS_FOUND_MAX, "items": {"type": "integer", "minimum": 0}}),
-    "The user with this id; the same, also together with `name`.",
+    "A user id to look up. Works like `name`, and can be combined with it.",
 );
 
 pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Table {
@@ -49,7 +49,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         .add(
             Operation::post(all, "createUser", "Create a user")
                 .about(
-                    "For root and admins; with `--sign-up open` also for whoever sends no token, but a password. \
+                    "For root and admins. With `--sign-up open`, anyone may sign up with a password and no token. \
                      A password is hashed before anything is written.",
                 )
                 .json::<wire::NewUser>()
@@ -59,7 +59,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
             create,
         )
         .add(
-            Operation::read(all, "listUsers", "List the users, or find some")
+            Operation::read(all, "listUsers", "List the users, or look them up by name or id")
                 .list::<wire::UserList>()
                 .query(&[NAME, ID]),
             list,
@@ -70,7 +70,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         )
         .add(
             Operation::patch(one, "updateUser", "Change a user")
-                .about("Only admins and root give a `role`. A user with another name is found by both.")
+                .about("Only admins and root may set `role`. A renamed user can still be found by the old name.")
                 .merge_patch::<UserPatch>()
                 .entity::<wire::User>()
                 .errors(&[Code::Forbidden, Code::AlreadyExists, Code::Conflict, Code::Invalid])
@@ -79,7 +79,7 @@ pub(super) fn routes(table: Table, all: &'static str, one: &'static str) -> Tabl
         )
         .add(
             Operation::delete(one, "deleteUser", "Delete a user")
-                .about("His memberships end; his messages stay. The last owner of a room cannot go.")
+                .about("The user's memberships end, but their messages stay. A room's last owner cannot be deleted.")
                 .no_content()
                 .errors(&[Code::Forbidden, Code::Conflict]),
             delete,
@@ -104,7 +104,7 @@ pub(super) async fn create(call: Call) -> Result<Response, Problem> {
     let (intent, from) = match call.app.accounts.is_sign_up(&call.parts.headers) {
         false => (intent, None),
         true if password.is_none() => {
-            return Err(Problem::bad_request("password: an account of your own needs one"));
+            return Err(Problem::bad_request("password: a password is required to sign up"));
         }
         true => {
             call.only_alone("a sign-up")?;
@@ -150,13 +150,13 @@ pub(super) async fn list(call: Call) -> Result<Response, Problem> {
 
 async fn find(call: &Call, params: &Params) -> Result<Response, Problem> {
     if params.get("limit").or(params.get("cursor")).is_some() {
-        let detail = "limit and cursor are for all users: leave them out, or name and id";
+        let detail = "limit and cursor cannot be combined with name or id";
         return Err(Problem::bad_request(detail));
     }
     let id = |text| {
         number(text)
             .map(UserId)
-            .ok_or_else(|| Problem::bad_request("id must be a user's number"))
+            .ok_or_else(|| Problem::bad_request("id must be a numeric user id"))
     };
     let wanted = FindUsers {
         names: params.all("name").map(str::to_owned).collect(),
@@ -245,7 +245,7 @@ pub(super) async fn delete(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// The password's hash, and an intent whose fingerprint does not give the password away.
+/// Hashes the password, if there is one. Also returns an intent whose idempotency fingerprint does not reveal it.
 async fn hashed(
     call: &Call,
     intent: WriteIntent,
@@ -257,7 +257,7 @@ async fn hashed(
         return Ok((intent, None));
     };
     call.only_alone("a password")?;
-    // A hash is dear: nobody gets one who is not even a user.
+    // Hashing is expensive, so authenticate the caller first.
     let mut intent = intent.authenticated(call).await?;
     if intent.has_key() {
         let stand_in = call.app.hasher.stand_in(password.clone(), user).await?;
@@ -267,10 +267,10 @@ async fn hashed(
     Ok((intent, Some(hash)))
 }
 
-/// The rest of the body, and what stands for the password.
+/// Returns the request body without the password, followed by `stand_in`, which replaces it in the fingerprint.
 fn without_password(call: &Call, stand_in: &[u8]) -> Result<Bytes, Problem> {
     let defect = |error: serde_json::Error| Problem::internal(error.to_string(), false);
-    // It was read before, so it has only the few known fields.
+    // The body was already validated, so it has only the few known fields.
     let LastWins::<BTreeMap<String, Box<RawValue>>>(mut body) = serde_json::from_slice(&call.body).map_err(defect)?;
     body.remove("password");
     let mut bytes = serde_json::to_vec(&body).map_err(defect)?;

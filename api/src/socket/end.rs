@@ -1,28 +1,28 @@
-//! Why a socket ends.
+//! The reasons for closing a WebSocket.
 
 use tokio_tungstenite::tungstenite::Error;
 use tokio_tungstenite::tungstenite::error::ProtocolError;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum End {
-    /// The client has closed it, or is gone.
+    /// The client closed the socket or disconnected.
     Gone,
-    /// The node goes down.
+    /// The node is shutting down.
     ShuttingDown,
-    /// The session with which it was opened has ended.
+    /// The session that opened the socket has ended.
     Revoked,
-    /// The client does not take its answers.
+    /// The client does not read its responses.
     Slow,
     /// The client does not answer pings.
     Silent,
-    /// A frame does not go on.
+    /// A frame arrives too slowly.
     Dripping,
     TooLarge,
-    /// Text that is not UTF-8.
+    /// A text frame is not valid UTF-8.
     Garbled,
-    /// What is no WebSocket.
+    /// The client violated the WebSocket protocol.
     Broken,
-    /// There is no room for a large frame.
+    /// The node's memory budget has no space for a large frame.
     Overloaded,
 }
 
@@ -37,8 +37,8 @@ impl End {
         }
     }
 
-    /// The close code and its reason; none where nobody would hear it. 4000 and above are this contract's own, and
-    /// end with the status that HTTP has for it.
+    /// Returns the close code and reason, or `None` if the client is gone. Codes from 4000 up are specific to this API,
+    /// and their last three digits are the matching HTTP status.
     pub(super) fn last_words(self) -> Option<(u16, &'static str)> {
         Some(match self {
             Self::Gone => return None,
@@ -53,12 +53,12 @@ impl End {
         })
     }
 
-    /// Whether requests at work are still answered: not where nobody takes the answers.
+    /// Returns whether requests in progress still get their responses. They do not if the client has stopped reading.
     pub(super) fn waits_for_answers(self) -> bool {
         !matches!(self, Self::Gone | Self::Slow | Self::Silent)
     }
 
-    /// As metrics name it; none for what is nobody's fault.
+    /// Returns the metric label for this reason, or `None` if the socket closed normally.
     pub(super) fn label(self) -> Option<&'static str> {
         match self {
             Self::Gone | Self::ShuttingDown | Self::Revoked => None,

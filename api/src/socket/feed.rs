@@ -1,4 +1,4 @@
-//! The feed that a client follows over its socket, beside its requests.
+//! The user feed that a client can follow over its WebSocket, alongside its requests.
 
 use std::sync::Arc;
 
@@ -20,16 +20,16 @@ use crate::problem::Problem;
 use crate::replica::{Level, ReadOptions};
 use crate::request::deadline_within;
 
-/// A feed that begins, or waits for news. It comes back with what is to be said.
+/// A future that starts a feed or waits for its next events. It resolves to the frames to send.
 pub(super) type Coming = BoxFuture<'static, Step>;
 
 pub(super) struct Step {
     pub(super) frames: Vec<Untold>,
-    /// None: there is no feed, or no longer.
+    /// The feed to continue with. `None` if it failed to start or has ended.
     pub(super) goes_on: Option<Followed>,
 }
 
-/// A frame, and the share of its step if that is large.
+/// A frame that is not yet sent, with its batch's share of the response budget if the batch is large.
 pub(super) type Untold = (String, Option<Arc<Share>>);
 
 fn frames_of(batch: Batch) -> impl Iterator<Item = Untold> {
@@ -38,14 +38,14 @@ fn frames_of(batch: Batch) -> impl Iterator<Item = Untold> {
     events.map(move |event| (event_frame(&event), share.clone()))
 }
 
-/// A feed, under the id of the frame that asked for it.
+/// A running feed, with the id of the `follow` frame that requested it.
 pub(super) struct Followed {
     id: String,
     subscription: Subscription,
 }
 
 impl Session {
-    /// Answers the request to follow; the feed's events come behind the answer.
+    /// Starts a feed for a `follow` request. The response frame is sent first, followed by the feed's events.
     pub(super) fn begin_feed(self: Arc<Self>, id: String, position: Option<Position>, watches: Vec<String>) -> Coming {
         async move {
             match self.subscribe(position, watches).await {
@@ -81,7 +81,7 @@ impl Session {
                     goes_on: None,
                 },
                 Err(_) => {
-                    let problem = Problem::unauthenticated("there is no such user or session any more");
+                    let problem = Problem::unauthenticated("the user or session no longer exists");
                     self.end_feed(id, problem)
                 }
             }
@@ -91,7 +91,7 @@ impl Session {
 
     fn end_feed(&self, id: String, problem: Problem) -> Step {
         let answer = self.refusal(Some(id), problem, "follow", std::time::Instant::now());
-        let frame = serde_json::to_string(&answer).expect("an answer holds only strings and numbers");
+        let frame = serde_json::to_string(&answer).expect("a response holds only strings and numbers");
         Step {
             frames: vec![(frame, None)],
             goes_on: None,
@@ -105,7 +105,7 @@ impl Session {
     ) -> Result<(Position, Subscription, Batch), Problem> {
         let options = ReadOptions {
             deadline: deadline_within(self.app.limits.request_timeout),
-            // Who says where he is needs no leader.
+            // A feed that resumes from a position needs no leader.
             level: match position {
                 Some(_) => Level::Local,
                 None => Level::Linearizable,

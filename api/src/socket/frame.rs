@@ -1,4 +1,4 @@
-//! What a frame asks, read as strictly as a body.
+//! Parses the request in a WebSocket frame, as strictly as an HTTP body.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -19,10 +19,10 @@ use crate::problem::{Problem, cut, quotable};
 use crate::sending::Outgoing;
 use crate::{checks, fingerprint, headers, json, percent};
 
-/// A frame in which nothing is wrong in itself.
+/// A parsed and validated request frame.
 #[derive(Debug)]
 pub(super) struct Frame {
-    /// The client's own; comes back with the answer.
+    /// The id chosen by the client. The response repeats it.
     pub(super) id: String,
     pub(super) ask: Ask,
 }
@@ -30,12 +30,12 @@ pub(super) struct Frame {
 #[derive(Debug)]
 pub(super) enum Ask {
     Ping,
-    /// Everything that concerns the caller, behind this position.
+    /// Follows the user feed after the given position, with the presence of the listed users.
     Follow(Option<Position>, Vec<String>),
     Send(Box<Send>),
 }
 
-/// A send, as HTTP says it with a path, headers and a body.
+/// A request to send messages, with the data that HTTP would carry in the path, headers and body.
 #[derive(Debug)]
 pub(super) struct Send {
     pub(super) command: SendMessages,
@@ -44,14 +44,14 @@ pub(super) struct Send {
     pub(super) timeout: Option<Duration>,
 }
 
-/// Why a frame asks nothing, and its id, if it has one.
+/// The error for a frame that was rejected, with the frame's id if it has a valid one.
 #[derive(Debug)]
 pub(super) struct Unread {
     pub(super) id: Option<String>,
     pub(super) problem: Problem,
 }
 
-/// As it stands in the frame: one flat object, so that it is read in one go, with nothing put aside.
+/// The JSON of a frame. It is one flat struct, so that serde can parse it in one pass without buffering.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Fields<'a> {
@@ -93,7 +93,7 @@ struct Fields<'a> {
     presence: Option<List<String, WATCHED_MAX>>,
 }
 
-/// What is looked at where the whole cannot be read.
+/// The fields that are still extracted for the error response when the whole frame cannot be parsed.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Head {
@@ -107,13 +107,13 @@ impl Head {
         json::object(text).unwrap_or_default()
     }
 
-    /// An id that is none is not repeated.
+    /// Returns the id if it is valid. An invalid id is not echoed to the client.
     fn id(&self) -> Option<String> {
         self.id.clone().filter(|id| is_id(id))
     }
 }
 
-/// The id of a frame that nobody reads further.
+/// Extracts only the id, for a frame that is rejected without being parsed.
 pub(super) fn id_of(text: &str) -> Option<String> {
     Head::of(text).id()
 }
@@ -125,7 +125,7 @@ impl Frame {
         let fields: Fields<'_> = json::object(text).map_err(|error| {
             let head = Head::of(text);
             let problem = match &head.type_ {
-                // Of a type that is not built, no field is known; that is not what is wrong with it.
+                // Report the unknown type, not the unknown fields that come with it.
                 Some(type_) if !matches!(type_.as_str(), "send" | "send_batch" | "follow" | "ping") => {
                     unknown_type(type_)
                 }
@@ -135,7 +135,7 @@ impl Frame {
         })?;
         let id = fields.id.clone().into_owned();
         if !is_id(&id) {
-            let problem = Problem::bad_request(format!("id has 1 to {KEY_BYTES_MAX} visible ASCII characters"));
+            let problem = Problem::bad_request(format!("id must have 1 to {KEY_BYTES_MAX} visible ASCII characters"));
             return Err(Unread { id: None, problem });
         }
         match fields.into_ask() {
@@ -146,10 +146,11 @@ impl Frame {
 }
 
 fn unknown_type(type_: &str) -> Problem {
-    Problem::bad_request(format!("there is no type {:?}: there are {TYPES}", quotable(type_)))
+    Problem::bad_request(format!("unknown type {:?}: the types are {TYPES}", quotable(type_)))
 }
 
-/// As idempotency keys and request ids: it stands in the log of the node.
+/// Returns whether `id` is valid. Ids appear in the node's logs, so the rules for idempotency keys and request ids
+/// apply.
 fn is_id(id: &str) -> bool {
     (1..=KEY_BYTES_MAX).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic())
 }
@@ -175,17 +176,17 @@ impl Fields<'_> {
             "send" if self.messages.is_some() => Err(misplaced("messages", "send_batch")),
             "send" => self.into_send().map(Ask::Send),
             "send_batch" if has_message => Err(Problem::bad_request(
-                "the fields of a message stand in messages in a frame of type send_batch",
+                "in a frame of type send_batch, message fields must be inside the messages array",
             )),
             "send_batch" => self.into_batch().map(Ask::Send),
             "ping" | "follow" if !is_bare => Err(Problem::bad_request(
-                "a frame of type ping has an id and nothing more, one of type follow perhaps position and presence",
+                "a ping frame may have only an id, and a follow frame only an id, position and presence",
             )),
             "ping" => Ok(Ask::Ping),
             "follow" => {
                 let position = self.position.map(|text| text.parse());
                 let position = position.transpose();
-                let position = position.map_err(|_| Problem::bad_request("position is not one of this store"))?;
+                let position = position.map_err(|_| Problem::bad_request("position is not a valid position"))?;
                 Ok(Ask::Follow(position, self.presence.unwrap_or_default().0))
             }
             other => Err(unknown_type(other)),
@@ -217,16 +218,16 @@ impl Fields<'_> {
         self.finish(outgoing, "/batch", canonical)
     }
 
-    /// The 400s of what HTTP has in headers and path.
+    /// Validates the fields that HTTP would carry in the path and headers (400), and builds the `Send`.
     fn finish(self, outgoing: Outgoing, below: &str, canonical: Option<Bytes>) -> Result<Box<Send>, Problem> {
         let room = self.room.ok_or_else(|| missing("room"))?;
         let timeout = self.timeout_ms.map(|ms| {
             headers::timeout_of_ms(ms).ok_or_else(|| {
-                Problem::bad_request(format!("timeout_ms is a number from 1 to {REQUEST_TIMEOUT_MAX_MS}"))
+                Problem::bad_request(format!("timeout_ms must be a number from 1 to {REQUEST_TIMEOUT_MAX_MS}"))
             })
         });
         let if_lock = self.if_lock.map(|lock| {
-            headers::lock(&lock).ok_or_else(|| Problem::bad_request("if_lock must be NAME;token=N, the name encoded"))
+            headers::lock(&lock).ok_or_else(|| Problem::bad_request("if_lock must be NAME;token=N (NAME URL-encoded)"))
         });
         let conditions = Conditions {
             if_match: self.if_match.map(Revision),
@@ -237,7 +238,7 @@ impl Fields<'_> {
         checks::name("room", &room)?;
         let idempotency = self.idempotency_key.zip(canonical).map(|(key, body)| {
             fields::idempotency_key(&key).map_err(Problem::refused)?;
-            // That of the same send over HTTP, so that a client may change from one to the other.
+            // Use the fingerprint of the equivalent HTTP request, so that a client can retry over either transport.
             let request = fingerprint::Request {
                 method: &Method::POST,
                 path: &format!("/v1/rooms/{}/messages{below}", percent::encode(&room)),
@@ -257,11 +258,11 @@ impl Fields<'_> {
     }
 }
 
-/// The body in the form in which the fingerprint counts it: compact, and the fields in the order of their
-/// declaration. What stands in a frame in another order, or with blanks, is the same send.
+/// Serializes a body for the fingerprint, as compact JSON with the fields in declaration order. Field order and white
+/// space in the frame therefore do not affect the fingerprint.
 fn canonical(body: &impl Serialize) -> Bytes {
     serde_json::to_vec(body)
-        .expect("a body of the contract can be written")
+        .expect("a request body can always be serialized")
         .into()
 }
 
@@ -270,7 +271,7 @@ fn missing(field: &str) -> Problem {
 }
 
 fn misplaced(field: &str, type_: &str) -> Problem {
-    Problem::bad_request(format!("{field} belongs into a frame of type {type_}"))
+    Problem::bad_request(format!("{field} is allowed only in a frame of type {type_}"))
 }
 
 #[cfg(test)]
@@ -340,7 +341,7 @@ mod tests {
             r#"{{"id":"x","type":"send","room":"a b","text":"{}"}}"#,
             "a".repeat(65537)
         );
-        assert_eq!(refused(&large).1, "too_large", "before what is wrong in itself");
+        assert_eq!(refused(&large).1, "too_large", "the size is checked before the fields");
     }
 
     #[test]
@@ -350,7 +351,7 @@ mod tests {
         assert!(problem.detail.contains("subscribe"), "{}", problem.detail);
     }
 
-    /// The two crates agree on the frames, and on the fingerprint with a body of HTTP.
+    /// The client crate and the server agree on the frames, and the fingerprint equals that of the HTTP request.
     #[test]
     fn what_the_client_writes_is_read() {
         let message = NewMessage {
@@ -398,7 +399,8 @@ mod tests {
         );
     }
 
-    /// Released builds took the fingerprint of the client's types. A retry may reach a node of either build.
+    /// Released builds compute the fingerprint from the client crate's types. The result must be the same, because a
+    /// retry may reach a node of either build.
     #[test]
     fn the_fingerprint_is_taken_of_the_bytes_of_the_clients_types() {
         let body = r#"{"messages":[{"text":"a"},{"files":["f"],"mentions":["ada"],"thread":2,"sent_at":"t","sender":"s",

@@ -1,9 +1,9 @@
-//! Follows the frame boundaries in what a client sends (RFC 6455, section 5.2).
+//! Tracks the frame boundaries in the bytes that a client sends (RFC 6455, section 5.2).
 //!
-//! The WebSocket library keeps a read buffer as long as the longest frame, and does not tell when that buffer is empty. This
-//! does, so that the buffer can be counted and replaced.
+//! The WebSocket library keeps a read buffer as large as the longest frame, and does not report when it is empty. This
+//! module detects that, so that the buffer can be counted against the memory budget and replaced.
 
-/// Two bytes, the longest length, and the mask.
+/// The maximum size of a frame header: 2 fixed bytes, 8 for the length and 4 for the mask.
 const HEADER_BYTES_MAX: usize = 14;
 const CLOSE: u8 = 8;
 
@@ -12,7 +12,7 @@ pub(super) struct Framing {
     header: [u8; HEADER_BYTES_MAX],
     header_bytes: usize,
     payload_left: u64,
-    /// More fragments of a message are to come.
+    /// Whether more fragments of the current message are expected.
     is_fragmented: bool,
     is_closing: bool,
     pub(super) longest_frame_bytes: u64,
@@ -34,7 +34,7 @@ impl Framing {
         }
     }
 
-    /// All that has passed were whole messages.
+    /// Returns whether the bytes seen so far end exactly at the end of a message, and contain no close frame.
     pub(super) fn is_between_messages(&self) -> bool {
         self.header_bytes == 0 && self.payload_left == 0 && !self.is_fragmented && !self.is_closing
     }

@@ -1,4 +1,4 @@
-//! How a request becomes a socket (RFC 6455, section 4.2), and how a page in a browser says who asks.
+//! The WebSocket opening handshake (RFC 6455, section 4.2), including the authentication of browser pages.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -10,35 +10,39 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use crate::headers::single;
 use crate::problem::Problem;
 
-/// The only version there is.
+/// The only WebSocket protocol version.
 const VERSION: &str = "13";
 
-/// A page cannot send headers of its own when it opens a socket, but it can offer subprotocols. A token among them
-/// is put where those of all other requests are, before anybody looks; one beside it is then the second, and a 400.
+/// Copies a token from the offered subprotocols into an `Authorization` header, before authentication runs.
+///
+/// A browser page cannot set headers when it opens a WebSocket, but it can offer subprotocols. If the request already
+/// has an `Authorization` header, it ends up with two and gets a 400.
 pub(crate) fn reveal_token(headers: &mut HeaderMap) {
     let offered = subprotocols(headers).find_map(|name| name.strip_prefix(BEARER_SUBPROTOCOL));
     let Some(token) = offered else { return };
-    let mut value = HeaderValue::try_from(format!("Bearer {token}")).expect("a part of a header can stand in one");
+    let mut value = HeaderValue::try_from(format!("Bearer {token}")).expect("part of a header is a valid value");
     value.set_sensitive(true);
     headers.append(header::AUTHORIZATION, value);
 }
 
-/// Whichever page asks, a browser lets it open a socket to any host, this machine's own ports among them, and says
-/// in `Origin` which page that was. Where no token proves who asks, as in open mode, that page would be root.
+/// Rejects a handshake from a browser page that sends no token.
+///
+/// A browser lets any page open a WebSocket to any host, including localhost, and names the page in `Origin`. In open
+/// mode, where no token is needed, such a page would act as root.
 pub(crate) fn check_origin(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.contains_key(header::ORIGIN) && !headers.contains_key(header::AUTHORIZATION) {
         return Err(Problem::unauthenticated(
-            "a page (there is an Origin header) opens a socket with a token only: offer the subprotocols quorate.v1 \
+            "a WebSocket request with an Origin header needs a token: offer the subprotocols quorate.v1 \
              and bearer.TOKEN",
         ));
     }
     Ok(())
 }
 
-/// A request to become a socket in which nothing is wrong.
+/// A valid request to upgrade to a WebSocket.
 pub(crate) struct Handshake {
     accept: HeaderValue,
-    /// Which one the client speaks, if it says.
+    /// The subprotocol to confirm. `None` if the client offered none.
     subprotocol: Option<HeaderValue>,
 }
 
@@ -46,7 +50,7 @@ impl Handshake {
     pub(crate) fn of(headers: &HeaderMap) -> Result<Self, Problem> {
         if !has_word(headers, &header::CONNECTION, "upgrade") || !has_word(headers, &header::UPGRADE, "websocket") {
             return Err(Problem::bad_request(
-                "this is a WebSocket, over HTTP/1.1: send Connection: Upgrade and Upgrade: websocket",
+                "this path needs a WebSocket over HTTP/1.1: send Connection: Upgrade and Upgrade: websocket",
             ));
         }
         let version = single(headers, &header::SEC_WEBSOCKET_VERSION)?;
@@ -60,7 +64,7 @@ impl Handshake {
         let offers = headers.contains_key(header::SEC_WEBSOCKET_PROTOCOL);
         if offers && !subprotocols(headers).any(|name| name == SUBPROTOCOL) {
             return Err(Problem::bad_request(
-                "of subprotocols this node speaks quorate.v1: offer it, or none",
+                "the only supported subprotocol is quorate.v1: offer it, or offer none",
             ));
         }
         Ok(Self {
@@ -69,7 +73,7 @@ impl Handshake {
         })
     }
 
-    /// After it the connection speaks frames.
+    /// Builds the 101 response, after which the connection carries WebSocket frames.
     pub(crate) fn response(self) -> Response {
         let mut response = Response::new(Body::empty());
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
@@ -97,7 +101,7 @@ fn subprotocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
     words(headers, &header::SEC_WEBSOCKET_PROTOCOL)
 }
 
-/// Base64 of 16 bytes has 22 digits and is filled up to 24.
+/// Returns whether `key` is 16 bytes in base64, which is 22 characters followed by `==`.
 fn is_key(key: &[u8]) -> bool {
     key.strip_suffix(b"==").is_some_and(|digits| {
         digits.len() == 22
@@ -111,7 +115,7 @@ fn is_key(key: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    /// The example of RFC 6455.
+    /// The example key from RFC 6455.
     const KEY: &str = "dGhlIHNhbXBsZSBub25jZQ==";
 
     fn headers(pairs: &[(&str, &str)]) -> HeaderMap {
@@ -136,7 +140,7 @@ mod tests {
     #[test]
     fn the_answer_is_that_of_the_rfc() {
         let answer = Handshake::of(&sound(&[]))
-            .unwrap_or_else(|_| panic!("it is sound"))
+            .unwrap_or_else(|_| panic!("the handshake is valid"))
             .response();
         assert_eq!(answer.status(), StatusCode::SWITCHING_PROTOCOLS);
         assert_eq!(
@@ -146,7 +150,7 @@ mod tests {
         assert!(!answer.headers().contains_key(header::SEC_WEBSOCKET_PROTOCOL));
         let offered = sound(&[("sec-websocket-protocol", "bearer.t, quorate.v1")]);
         let answer = Handshake::of(&offered)
-            .unwrap_or_else(|_| panic!("it is sound"))
+            .unwrap_or_else(|_| panic!("the handshake is valid"))
             .response();
         assert_eq!(answer.headers()[header::SEC_WEBSOCKET_PROTOCOL], SUBPROTOCOL);
     }

@@ -1,7 +1,7 @@
-//! The line to one client: frames in and out, bounded in memory and in time whoever holds the other end.
+//! Reads and writes the frames of one WebSocket, with limits on memory and time that hold for any client.
 //!
-//! Nothing is queued for a client but what he did not take of his answers. While he takes nothing he is not read
-//! from either, so that whoever does not listen cannot ask: TCP holds him back, and after a bounded time he is cut.
+//! Only responses that the client has not yet read are buffered. While the client does not read, the node stops reading
+//! its requests. TCP backpressure then blocks the client, and after a time-out the socket is closed.
 
 use std::io;
 use std::pin::Pin;
@@ -27,64 +27,64 @@ use crate::budget::Share;
 use crate::config::Limits;
 use crate::rate_key::RateKey;
 
-/// A read takes so much at most: some 50 small frames. With 16,000 sockets 256 MiB.
+/// The size of the read buffer. It holds about 50 small frames, and adds up to 256 MiB for 16,000 sockets.
 const READ_BYTES: usize = 16 << 10;
-/// Answers are collected up to this before they are written without waiting for a pause.
+/// The size of the write buffer. Responses are flushed when it is full or the socket has nothing else to do.
 const WRITE_BYTES: usize = 16 << 10;
-/// Of answers that were not taken yet; beyond it no further frame is read and no further answer written. One answer,
-/// the largest of which has a thousand seqs, may exceed it.
+/// The limit for unflushed response bytes. Above it, no more frames are read and no more responses are queued. A single
+/// response may exceed it; the largest has a thousand seqs.
 const UNTAKEN_BYTES_MAX: usize = 64 << 10;
-/// The same, with what the protocol says by itself: answers to pings. The largest event, a text of control characters
-/// with a room's attributes, takes some 500 KiB.
+/// The hard limit of the write buffer, which also holds the automatic replies to pings. The largest event, a text of
+/// control characters with a room's attributes, takes about 500 KiB.
 const WRITE_BYTES_MAX: usize = 1 << 20;
-/// What arrives of a frame before it counts against what all bodies of the node may take.
+/// The number of bytes of a frame that may arrive before it counts against the node's budget for request bodies.
 const UNCOUNTED_BYTES: u64 = 64 << 10;
-/// What is read and thrown away behind a close frame, so that the client finds it instead of a reset connection, and
-/// for how long.
+/// The maximum bytes to read and discard after sending a close frame, and the time limit for closing. Unread input
+/// would reset the connection, and the client might miss the close frame.
 const DISCARD_BYTES_MAX: u64 = 16 << 20;
 const CLOSE_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) struct Line {
     app: Arc<App>,
-    /// None for root.
+    /// The caller, for the memory budget. `None` for root.
     caller: Option<RateKey>,
     stream: WebSocketStream<Counted>,
-    /// Of the budget of all bodies, while the stream has the read buffer of a long frame.
+    /// The share of the body budget that is held while the read buffer is enlarged by a long frame.
     buffer: Option<Share>,
-    /// Bytes of frames that were written since all was last taken, about.
+    /// The approximate number of bytes queued since the last completed flush.
     untaken: usize,
-    /// Of the budget of answers, for the large steps among those frames.
+    /// The shares of the response budget that are held for large event batches among the unflushed frames.
     shares: Vec<Arc<Share>>,
-    /// The stream's write buffer has grown for a long frame.
+    /// Whether the write buffer has grown for a long frame.
     has_written_long: bool,
-    /// Since when the client does not take it.
+    /// The time since which a flush has been blocked, because the client does not read.
     stalled: Option<Instant>,
-    /// When something was last heard of the client, and when he was then asked whether he lives.
+    /// The time at which data was last received from the client. `pinged` is the time of the ping sent since then.
     heard: Instant,
     pinged: Option<Instant>,
     coming: Coming,
-    /// Fires when one of these times may be over.
+    /// The timer for the earliest of the time-outs.
     alarm: Pin<Box<Sleep>>,
     broken: Option<End>,
 }
 
-/// What has arrived of a frame that is not complete.
+/// The progress of an incoming frame that is not yet complete.
 #[derive(Default)]
 struct Coming {
-    /// How much had arrived in all when the last frame was complete, and when it was last looked.
+    /// The total bytes received when the last frame was completed. `seen` is the total at the last check.
     before: u64,
     seen: u64,
     pace: Option<Pace>,
-    /// Of the budget of all bodies.
+    /// The frame's share of the body budget.
     share: Option<Share>,
     counted: u64,
 }
 
-/// What happened on the line.
+/// An event on the socket.
 pub(super) enum Event {
     Text(Utf8Bytes),
     Binary,
-    /// Nothing to answer; there may be room again.
+    /// There is no request to handle, but the write buffer may have space again.
     Nothing,
     End(End),
 }
@@ -109,25 +109,25 @@ impl Line {
         }
     }
 
-    /// Whether the client takes what is written to him.
+    /// Returns whether more frames may be queued, which is true while the client keeps up with reading.
     pub(super) fn has_room(&self) -> bool {
         self.stalled.is_none() && self.untaken < UNTAKEN_BYTES_MAX
     }
 
-    /// Whether all was taken.
+    /// Returns whether all queued frames have been flushed.
     pub(super) fn is_taken(&self) -> bool {
         self.untaken == 0
     }
 
-    /// Written at the latest when nothing else is to be done.
+    /// Queues a response. It is flushed at the latest when the socket has nothing else to do.
     pub(super) fn say(&mut self, answer: &SocketAnswer) {
         self.tell(
-            serde_json::to_string(answer).expect("an answer holds only strings and numbers"),
+            serde_json::to_string(answer).expect("a response holds only strings and numbers"),
             None,
         );
     }
 
-    /// The same, of what is written already. The share is kept until the client has taken it.
+    /// Queues a frame that is already encoded. `share` is held until the frame has been flushed.
     pub(super) fn tell(&mut self, text: String, share: Option<Arc<Share>>) {
         self.shares.extend(share);
         self.has_written_long |= text.len() > UNTAKEN_BYTES_MAX;
@@ -136,7 +136,7 @@ impl Line {
 
     fn put(&mut self, message: Message) {
         self.untaken += message.len().max(1);
-        // Not asked before whether it is ready: what was taken before bounds how much there is to be buffered.
+        // Skip `poll_ready`, because `has_room` already limits how much is buffered.
         match self.stream.start_send_unpin(message) {
             Ok(()) => {}
             Err(Error::WriteBufferFull(_)) => self.broken = Some(End::Slow),
@@ -144,7 +144,7 @@ impl Line {
         }
     }
 
-    /// The next thing that happens. Dropped before it is ready, it loses nothing.
+    /// Waits for the next event. This method is cancel safe.
     pub(super) async fn event(&mut self, may_read: bool) -> Event {
         std::future::poll_fn(|cx| self.poll_event(cx, may_read)).await
     }
@@ -175,7 +175,7 @@ impl Line {
                     Poll::Ready(Ok(())) => {
                         (self.untaken, self.stalled) = (0, None);
                         self.shares.clear();
-                        // Whoever waited for this, or did not read because of it, looks again.
+                        // Return to the caller, which may have stopped reading or queueing until this flush finished.
                         if !may_read {
                             return Poll::Ready(Event::Nothing);
                         }
@@ -186,11 +186,11 @@ impl Line {
                 }
             }
             if may_read && self.replace_buffer() {
-                // The new stream has to be read once, so that it wakes this task.
+                // The new stream must be polled once, so that it registers this task's waker.
                 return Poll::Ready(Event::Nothing);
             }
             match self.poll_alarm(cx, may_read) {
-                // Perhaps a ping is to be written.
+                // The timer may have queued a ping, so loop to flush it.
                 Poll::Ready(Ok(())) => {}
                 Poll::Ready(Err(end)) => return Poll::Ready(Event::End(end)),
                 Poll::Pending => return Poll::Pending,
@@ -212,7 +212,7 @@ impl Line {
             }
             Message::Ping(data) => {
                 self.coming.pass_control(data.len(), received);
-                // The answer is in the stream already, and is to be written.
+                // The library has already queued the pong. Count it, so that it gets flushed.
                 self.untaken += 1;
                 Event::Nothing
             }
@@ -220,7 +220,7 @@ impl Line {
                 self.coming.pass_control(data.len(), received);
                 Event::Nothing
             }
-            // The answer is written with the next read, which ends the stream.
+            // The library sends the close reply during the next read, which ends the stream.
             Message::Close(_) | Message::Frame(_) => Event::Nothing,
         }
     }
@@ -235,21 +235,21 @@ impl Line {
         self.app.bodies.grow(share, bytes).map_err(|_| End::Overloaded)
     }
 
-    /// Frees a long read or write buffer by going on with a new stream, if the old one holds nothing else. Only after a read that
-    /// found no frame.
+    /// Frees an enlarged read or write buffer by replacing the stream with a new one, if the old stream holds no data.
+    /// Must be called only after a read that returned no frame.
     fn replace_buffer(&mut self) -> bool {
         let old = self.stream.get_mut();
         let is_long = self.buffer.is_some() || self.has_written_long;
         if !is_long || self.untaken > 0 || !old.framing.is_between_messages() {
             return false;
         }
-        let socket = old.socket.take().expect("only a stream that was replaced has none");
+        let socket = old.socket.take().expect("only a replaced stream has no socket");
         self.stream = stream_over(socket, &self.app.limits);
         (self.buffer, self.has_written_long, self.coming) = (None, false, Coming::default());
         true
     }
 
-    /// No frame is complete; perhaps a part of one is there.
+    /// Accounts for the bytes of a partial frame, after a read that returned no complete frame.
     fn look_at_what_comes(&mut self) -> Result<(), End> {
         let received = self.stream.get_ref().received;
         if received != self.coming.seen {
@@ -259,7 +259,8 @@ impl Line {
         self.coming.count(&self.app, &self.caller)
     }
 
-    /// Ok: look again.
+    /// Checks the time-outs when the timer fires, and queues a ping if one is due. `Ok` means that the caller should
+    /// poll again.
     fn poll_alarm(&mut self, cx: &mut Context<'_>, may_read: bool) -> Poll<Result<(), End>> {
         let due = self.due();
         if due < self.alarm.deadline() {
@@ -278,7 +279,7 @@ impl Line {
         }
         let interval = limits.socket_ping_interval;
         if !may_read {
-            // What he says is not read: that he is silent is not his doing.
+            // The node is not reading, so the silence is not the client's fault.
             (self.heard, self.pinged) = (now, None);
             self.coming.pause();
         } else if self.coming.is_too_slow() {
@@ -297,7 +298,7 @@ impl Line {
         Poll::Ready(Ok(()))
     }
 
-    /// When one of the times may be over.
+    /// Returns the earliest time at which a time-out may expire.
     fn due(&self) -> Instant {
         let limits = &self.app.limits;
         let stalled = self.stalled.map(|since| since + limits.slow_consumer_after);
@@ -306,7 +307,7 @@ impl Line {
         [stalled, coming].into_iter().flatten().fold(silent, Instant::min)
     }
 
-    /// Says why, where the client can still hear it.
+    /// Closes the socket, and sends a close frame with the reason unless the client is gone.
     pub(super) async fn close(mut self, end: &End) {
         let Some((code, reason)) = end.last_words() else {
             return;
@@ -322,7 +323,7 @@ impl Line {
             let mut rest = socket.take(DISCARD_BYTES_MAX);
             tokio::io::copy(&mut rest, &mut tokio::io::sink()).await.map_err(drop)
         };
-        // Who has not taken it by then is cut.
+        // Drop the connection if the client has not finished closing by then.
         let _ = tokio::time::timeout(CLOSE_WITHIN, closing).await;
     }
 }
@@ -332,7 +333,8 @@ impl Coming {
         self.seen.saturating_sub(self.before)
     }
 
-    /// A frame is complete. What else came with it belongs to the next one, and is bounded by one read.
+    /// Resets the state after a complete frame. Any bytes of the next frame that arrived in the same read are not
+    /// counted, but they are at most one read buffer.
     fn begin_anew(&mut self, received: u64) {
         *self = Self {
             before: received,
@@ -341,7 +343,8 @@ impl Coming {
         };
     }
 
-    /// A ping or a pong may stand between the parts of a frame, and belongs to none: two bytes, the mask, the data.
+    /// Excludes a ping or pong from the byte count, because it may arrive between the fragments of a message. Its size
+    /// is two header bytes, four mask bytes and the data.
     fn pass_control(&mut self, data_bytes: usize, received: u64) {
         self.before = (self.before + 6 + data_bytes as u64).min(received);
         self.seen = received;
@@ -370,7 +373,7 @@ impl Coming {
         self.pace.as_mut().is_some_and(|pace| pace.check(bytes).is_err())
     }
 
-    /// Nothing is read for a while: its time begins again with the next look.
+    /// Stops the frame's time-out while the socket is not being read. It restarts at the next read.
     fn pause(&mut self) {
         self.pace = None;
     }
@@ -393,7 +396,7 @@ fn stream_over(socket: TokioIo<Upgraded>, limits: &Limits) -> WebSocketStream<Co
         .expect("without a handshake there is nothing to wait for")
 }
 
-/// A socket that counts what it reads.
+/// A socket that counts the bytes that it reads.
 struct Counted {
     socket: Option<TokioIo<Upgraded>>,
     received: u64,
@@ -402,7 +405,7 @@ struct Counted {
 
 impl Counted {
     fn socket(&mut self) -> Pin<&mut TokioIo<Upgraded>> {
-        Pin::new(self.socket.as_mut().expect("only a stream that was replaced has none"))
+        Pin::new(self.socket.as_mut().expect("only a replaced stream has no socket"))
     }
 }
 

@@ -1,13 +1,16 @@
-//! A client's WebSocket: many requests in flight on one connection, each answered under the id that the client gave
-//! it, in whatever order they are done.
+//! Serves a client's WebSocket. Many requests can be in flight on one connection. Responses are sent as the requests
+//! finish, and each carries the id that the client gave its request.
 //!
-//! A socket is one task. What arrives together is proposed together, without a task of its own for each; answers
-//! that are ready together are written together. Beyond its bound of requests at work, by number or by bytes, a
-//! socket is not read: TCP holds the client back, and a client that keeps to the order of its frames never sees an
-//! error for being fast. What a request may be refused for, and what it does, is the same as over HTTP
-//! ([`session`], [`crate::sending`]).
+//! Each socket runs in a single task. Requests that arrive together are proposed together, and responses that are ready
+//! together are written together. When the number or size of the requests in progress reaches its limit, the node stops
+//! reading the socket. TCP backpressure then slows the client, so sending too fast causes no error. Requests have the
+//! same effects and refusals as over HTTP ([`session`], [`crate::sending`]).
 //!
-//! `handshake`: how it begins. `frame`: what is asked. `line`: the frames and the bounds of time. `feed`: the events that a client follows beside its requests. `end`: why it ends.
+//! - `handshake`: the upgrade from HTTP.
+//! - `frame`: the parsing of requests.
+//! - `line`: reading and writing frames, with time-outs.
+//! - `feed`: the events that a client follows alongside its requests.
+//! - `end`: the reasons for closing a socket.
 
 mod end;
 mod feed;
@@ -39,25 +42,25 @@ pub(crate) use session::Session;
 
 pub(crate) const ROUTE: &str = "/v1/ws";
 
-/// Bytes of frames at work on one socket, in largest bodies: else one socket could have as many of them as it may
-/// have requests. The one that crosses the bound is still read.
+/// The limit for the bytes of requests in progress on one socket, as a multiple of the maximum body size. Without it,
+/// every request in flight could have the maximum size. The frame that crosses the limit is still read.
 const AT_WORK_BODIES_MAX: usize = 2;
 
 impl Session {
-    /// Serves the socket until it ends. `place` is its own among the sockets of the node.
+    /// Serves the socket until it closes. `place` is the socket's permit under the node's limit on WebSockets.
     pub(crate) async fn serve(self, upgrade: OnUpgrade, place: Place, withdrawn: Option<BoxFuture<'static, ()>>) {
         let _place = place;
         let upgraded = match upgrade.await {
             Ok(upgraded) => upgraded,
             Err(error) => {
-                tracing::debug!(%error, request_id = self.request_id, "a connection did not become a socket");
+                tracing::debug!(%error, request_id = self.request_id, "failed to upgrade a connection to a WebSocket");
                 return;
             }
         };
         let (app, request_id) = (Arc::clone(&self.app), self.request_id.clone());
         let mut line = Line::new(Arc::clone(&app), self.rate_key.clone(), upgraded);
         let end = Arc::new(self).follow(&mut line, withdrawn).await;
-        tracing::debug!(request_id, ?end, "a socket ends");
+        tracing::debug!(request_id, ?end, "closing a WebSocket");
         if let Some(label) = end.label() {
             app.metrics.connections_cut.with_label_values(&[label]).inc();
         }
@@ -72,7 +75,7 @@ impl Session {
         let bytes_max = AT_WORK_BODIES_MAX * limits.body_bytes_max;
         let mut bytes = 0;
         let mut at_work = FuturesUnordered::new();
-        // A feed that begins, and the one that is followed until then.
+        // `begins` is a feed that is starting. `news` is the current feed, which runs until the new one replaces it.
         let mut begins: OptionFuture<Coming> = None.into();
         let mut is_beginning = false;
         let mut news: OptionFuture<Coming> = None.into();
@@ -91,8 +94,8 @@ impl Session {
                 biased;
                 () = &mut shutdown => break End::ShuttingDown,
                 () = &mut revoked => break End::Revoked,
-                // First the answers that are ready, then the frames that are there, and when there is neither, the
-                // answers are written in one go.
+                // Queue finished responses first, then read available frames. When there are neither, `line.event`
+                // flushes the queued responses together.
                 Some(answered) = at_work.next(), if line.has_room() => {
                     let session::Answered { answer, bytes: done } = answered;
                     bytes -= done;
@@ -131,7 +134,7 @@ impl Session {
         if !end.waits_for_answers() {
             return end;
         }
-        // Nothing more is read, and what is at work is answered. A part of the grace is left for the last words.
+        // Stop reading, but answer the requests in progress. Leave part of the grace period for the close frame.
         let until = Instant::now() + answer_within(limits.shutdown_grace);
         while !(at_work.is_empty() && line.is_taken()) {
             tokio::select! {

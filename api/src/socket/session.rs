@@ -1,5 +1,5 @@
-//! One client's requests: each is let in like a request of HTTP, by the same bounds in the same order, goes through
-//! the same functions, and is answered under its id.
+//! Handles the requests on one WebSocket. Each request passes the same limits in the same order as an HTTP request,
+//! runs through the same functions, and gets a response with its id.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -24,54 +24,54 @@ use crate::replica::WriteOptions;
 use crate::request::deadline_within;
 use crate::{body, sending};
 
-/// Who is at the other end, and under which name the log knows him.
+/// The caller of a WebSocket, and the socket's request id for logging.
 pub(crate) struct Session {
     pub(crate) app: Arc<App>,
     pub(crate) caller: Caller,
-    /// None for root.
+    /// The key for the rate limit. `None` for root.
     pub(crate) rate_key: Option<RateKey>,
-    /// None for a caller that may take all places.
+    /// The key for the per-caller concurrency limit. `None` if the caller may use all permits.
     pub(crate) limited_caller: Option<RateKey>,
-    /// Of the request that became this socket; those of its frames begin with it.
+    /// The id of the HTTP request that opened this socket. The request ids of its frames start with it.
     pub(crate) request_id: String,
 }
 
-/// What becomes of a frame at once.
+/// The immediate result of admitting a frame.
 pub(super) enum Admitted {
     Follow {
         id: String,
         position: Option<Position>,
-        /// Whose presence is to be told.
+        /// The users whose presence events the client wants.
         watches: Vec<String>,
     },
     Work(Box<Work>),
     Answer(Box<SocketAnswer>),
 }
 
-/// A request at work, with what it holds.
+/// A request in progress, with the memory share and the permit that it holds.
 pub(super) struct Work {
     id: String,
     method: &'static str,
     envelope: Envelope,
     options: WriteOptions,
     begun: Instant,
-    /// Of its frame.
+    /// The size of the request's frame.
     pub(super) bytes: usize,
     _share: Share,
     _place: Place,
 }
 
-/// An answer, and how many bytes of frames are no more at work with it.
+/// The response to a finished request, with the size of the request's frame.
 pub(super) struct Answered {
     pub(super) answer: SocketAnswer,
     pub(super) bytes: usize,
 }
 
-/// For frames whose type is not known.
+/// The method label in logs and metrics for frames whose type is not known.
 const NO_METHOD: &str = "other";
 
 impl Session {
-    /// What the client has to know before it asks anything.
+    /// Returns the first frame for the client, with the node's status and the socket's limits.
     pub(super) fn hello(&self) -> SocketAnswer {
         let (status, limits) = (self.app.replica.status(), &self.app.limits);
         SocketAnswer::Hello(Hello {
@@ -84,7 +84,7 @@ impl Session {
         })
     }
 
-    /// Lets a frame in: rate, room, form.
+    /// Admits a frame after checking the rate limit, the node's capacity and the frame's format.
     pub(super) async fn admit(&self, text: &str) -> Admitted {
         let (begun, is_large) = (Instant::now(), text.len() > LARGE_BYTES);
         let prepared = self.prepare(text).await;
@@ -101,7 +101,7 @@ impl Session {
         })
     }
 
-    /// What comes before a frame is parsed. A large one needs its share and a turn by then.
+    /// Runs the checks that precede parsing. For a large frame, also takes a memory share and a processing permit.
     async fn prepare(&self, text: &str) -> Result<(Share, Option<SemaphorePermit<'_>>), Problem> {
         front::check_rate(&self.app, self.rate_key.as_ref())?;
         self.app.places.look(Class::Write)?;
@@ -162,19 +162,19 @@ impl Session {
         })))
     }
 
-    /// One feed begins at a time.
+    /// Refuses a `follow` frame while another feed is still starting.
     pub(super) fn refuse_second(&self, id: String) -> SocketAnswer {
-        let problem = Problem::bad_request("wait for the answer to the follow before");
+        let problem = Problem::bad_request("wait for the response to the previous follow frame");
         self.refusal(Some(id), problem, "follow", Instant::now())
     }
 
-    /// A frame that is no text.
+    /// Refuses a binary frame.
     pub(super) fn refuse_binary(&self) -> SocketAnswer {
-        let problem = Problem::bad_request("a frame is JSON in a text frame; this one is binary");
+        let problem = Problem::bad_request("binary frames are not supported: send JSON in a text frame");
         self.refusal(None, problem, NO_METHOD, Instant::now())
     }
 
-    /// Proposes the command, and says what became of it. A defect that a command meets costs nobody else anything.
+    /// Proposes the command and returns the response. A panic fails only this request, not the others on the socket.
     pub(super) async fn perform(self: Arc<Self>, work: Box<Work>) -> Answered {
         let Work {
             id,
@@ -189,8 +189,12 @@ impl Session {
         let performed = AssertUnwindSafe(self.propose(&id, envelope, options))
             .catch_unwind()
             .await;
-        let answer =
-            performed.unwrap_or_else(|_panic| Err(Problem::internal("the request met a defect of this node", true)));
+        let answer = performed.unwrap_or_else(|_panic| {
+            Err(Problem::internal(
+                "the request failed because of a bug in this node",
+                true,
+            ))
+        });
         let answer = match answer {
             Ok(answer) => {
                 self.note(Some(&id), method, 201, begun);

@@ -1,4 +1,4 @@
-//! A certificate with its key, and what it says of itself.
+//! Parses a certificate and its key, and checks the certificate's validity period and host names.
 
 use quorate_client::tls::{explain, pem, provider};
 use rustls::Error;
@@ -12,18 +12,18 @@ use x509_parser::parse_x509_certificate;
 use super::live::{Made, now_s};
 use crate::address::authority;
 
-/// What is needed of a certificate beside what TLS itself checks.
+/// The details of a certificate that the node needs in addition to the checks of the TLS library.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Facts {
-    /// Seconds since 1970, as all times here.
+    /// The start of the validity period. All times here are in seconds since 1970.
     pub begins_s: i64,
     pub expires_s: i64,
-    /// The hosts that it is for, in lower case, without addresses.
+    /// The DNS names that the certificate is valid for, in lower case. IP addresses are not included.
     pub hosts: Vec<String>,
 }
 
 impl Facts {
-    /// Why nobody takes it at this time.
+    /// Returns why the certificate is not valid at `now_s`, or `None` if it is valid.
     fn flaw_at(&self, now_s: i64) -> Option<String> {
         if now_s < self.begins_s {
             return Some("the certificate is not valid yet: is a clock wrong?".to_owned());
@@ -32,8 +32,10 @@ impl Facts {
     }
 }
 
+/// Extracts the validity period and host names from a certificate.
+///
 /// # Errors
-/// Says what is wrong with it.
+/// Fails if the certificate cannot be parsed.
 pub fn facts(certificate: &CertificateDer<'_>) -> Result<Facts, String> {
     let damaged = |error: &dyn std::fmt::Display| format!("the certificate is damaged: {error}");
     let (_, parsed) = parse_x509_certificate(certificate).map_err(|error| damaged(&error))?;
@@ -50,10 +52,10 @@ pub fn facts(certificate: &CertificateDer<'_>) -> Result<Facts, String> {
     })
 }
 
-/// Those of the first one; it expires with the first of them all.
+/// Returns the facts of the chain's first certificate, but with the earliest expiry in the whole chain.
 ///
 /// # Errors
-/// As [`facts`], and for none at all.
+/// Fails like [`facts`], or if the chain is empty.
 pub fn facts_of_chain(chain: &[CertificateDer<'_>]) -> Result<Facts, String> {
     let all = chain.iter().map(facts).collect::<Result<Vec<_>, _>>()?;
     let expires_s = all.iter().map(|facts| facts.expires_s).min();
@@ -64,27 +66,27 @@ pub fn facts_of_chain(chain: &[CertificateDer<'_>]) -> Result<Facts, String> {
     })
 }
 
-/// What the client port shows, out of the contents of the two files.
+/// Builds the certificate for the client port from the contents of the certificate and key files.
 ///
 /// # Errors
-/// As [`certified`] and [`facts`].
+/// Fails like [`certified`] and [`facts`].
 pub fn for_clients(cert: &[u8], key: &[u8]) -> Result<Made<CertifiedKey>, String> {
     let value = certified(cert, key)?;
     Ok(Made {
         expires_s: facts_of_chain(&value.cert)?.expires_s,
-        // Only its own dates: a client may trust it without the rest of the file.
+        // Check only the first certificate's dates, because a client may trust it without the rest of the chain.
         flaw: facts(&value.cert[0])?.flaw_at(now_s()),
         value,
     })
 }
 
-/// Whether the certificate is for the host of a node's client URL.
+/// Checks that the certificate is valid for the host in a node's client URL.
 ///
 /// # Errors
-/// Says which hosts it is for.
+/// Fails with a message that lists the hosts for which the certificate is valid.
 pub fn check_host(certificate: &CertifiedKey, client_url: &str) -> Result<(), String> {
     let host = authority(client_url).and_then(|authority| authority.rsplit_once(':'));
-    // No certificate can name a host that TLS does not accept as a name.
+    // Skip the check if the host is not a valid TLS server name, because no certificate could match it.
     let Some(host) = host.and_then(|(host, _)| ServerName::try_from(host.trim_matches(['[', ']'])).ok()) else {
         return Ok(());
     };
@@ -94,21 +96,21 @@ pub fn check_host(certificate: &CertifiedKey, client_url: &str) -> Result<(), St
         .map_err(|error| format!("{}, the host of this node's client URL", in_words(error)))
 }
 
-/// Out of the contents of the two files, which may be one and the same.
+/// Parses a certificate chain and its key from the contents of their files, which may be the same file.
 ///
 /// # Errors
-/// Says which file is wrong, and why; or that they do not belong together.
+/// Fails with a message that says which file is invalid and why, or that the key does not match the certificate.
 pub fn certified(cert: &[u8], key: &[u8]) -> Result<CertifiedKey, String> {
-    let chain = pem::certificates(cert).map_err(|why| format!("the certificate's file: {why}"))?;
-    let key = pem::private_key(key).map_err(|why| format!("the key's file: {why}"))?;
+    let chain = pem::certificates(cert).map_err(|why| format!("the certificate file: {why}"))?;
+    let key = pem::private_key(key).map_err(|why| format!("the key file: {why}"))?;
     let of = |chain| CertifiedKey::from_der(chain, key.clone_key(), &provider());
     match of(chain.clone()) {
         Ok(certified) => Ok(certified),
         Err(Error::InconsistentKeys(_)) => {
             let is_later = chain.into_iter().skip(1).any(|other| of(vec![other]).is_ok());
             Err(match is_later {
-                true => "the key belongs to a later certificate of the file: the node's own comes first, then that of \
-                         its authority"
+                true => "the key belongs to a later certificate in the file: put the node's certificate first, then \
+                         the CA's certificate"
                     .to_owned(),
                 false => "the key does not belong to the certificate".to_owned(),
             })

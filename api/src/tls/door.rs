@@ -1,4 +1,4 @@
-//! The handshake with a client, beside which the node goes on with everything else.
+//! Accepts TLS connections from clients, without letting handshakes starve the node's other work.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,20 +20,20 @@ use tokio_util::either::Either;
 use super::{FIRST_BYTE, KeyFiles, Live, Made, TlsMetrics, check_host, for_clients, part};
 use crate::stall::WatchedWrites;
 
-/// What is kept of an answer, encrypted and not, until the client takes it: as much as a record has, twice. It bounds what
-/// slow readers cost beyond their answers.
+/// The maximum response bytes, plain or encrypted, that are buffered until the client reads them. This is two TLS
+/// records, and it bounds the extra memory that a slow reader uses.
 const BUFFER_BYTES: usize = 32 << 10;
 const PORT: &str = "client";
 
-/// How the client port is encrypted.
+/// The TLS configuration of the client port.
 #[derive(Debug)]
 pub struct ServerTls {
     config: Arc<ServerConfig>,
-    /// Also serves who comes without TLS.
+    /// Whether clients without TLS are also served.
     optional: bool,
-    /// The part of a handshake that takes a processor, some tenths of a millisecond. After a failover thousands of
-    /// clients come at once; they wait here, so that requests and Raft get their turn in between. There is one place for
-    /// each thread of the runtime.
+    /// Limits how many handshakes run their CPU-bound part (some tenths of a millisecond) at once, with one permit per
+    /// runtime thread. After a failover, thousands of clients reconnect together. They queue here, so that requests and
+    /// Raft can run in between.
     computing: Semaphore,
     metrics: TlsMetrics,
 }
@@ -41,7 +41,7 @@ pub struct ServerTls {
 /// A connection to a client, encrypted or not.
 pub(crate) type Line = Either<WatchedWrites<TcpStream>, Box<TlsStream<WatchedWrites<TcpStream>>>>;
 
-/// Why there is none, as metrics name it.
+/// The reason why a connection was refused, as a metric label.
 pub(crate) struct Refused(pub(crate) &'static str);
 
 #[derive(Debug)]
@@ -54,23 +54,24 @@ impl ResolvesServerCert for Current {
 }
 
 impl ServerTls {
-    /// Reads the files, and looks at them from now on.
+    /// Loads the certificate and key, and keeps watching their files for changes.
     ///
     /// # Errors
-    /// Says what is wrong with them.
+    /// Fails if the files cannot be read or used.
     ///
     /// # Panics
-    /// Outside a Tokio runtime.
+    /// Panics if called outside a Tokio runtime.
     pub fn open(files: &KeyFiles, optional: bool, metrics: TlsMetrics) -> Result<Self, String> {
         Self::open_with(files, optional, metrics, |files| for_clients(&files[0], &files[1]))
     }
 
-    /// The same for a node with this client URL. A certificate for the URL's host is never replaced by one that lacks it.
+    /// Works like `open`, but also checks the host in `client_url`. A certificate that covers this host is never
+    /// replaced by one that does not.
     ///
-    /// A node whose certificate never had that host is reached under another name, so it takes renewals for any host.
+    /// If no certificate has ever covered the host, clients must be using another name, so any renewal is accepted.
     ///
     /// # Errors
-    /// Those of [`ServerTls::open`].
+    /// The same as for [`ServerTls::open`].
     pub fn open_at(client_url: &str, files: &KeyFiles, optional: bool, metrics: TlsMetrics) -> Result<Self, String> {
         let (client_url, has_had_host) = (client_url.to_owned(), AtomicBool::new(false));
         Self::open_with(files, optional, metrics, move |files| {
@@ -102,7 +103,7 @@ impl ServerTls {
             .with_no_client_auth()
             .with_cert_resolver(Arc::new(Current(certificate)));
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        // What a returning client needs is in its own hands, and not in this node's memory.
+        // Use session tickets, so that the client stores the resumption state and the node needs no memory for it.
         config.ticketer = Ticketer::new().map_err(failed)?;
         config.send_tls13_tickets = 1;
         Ok(Self {
@@ -117,7 +118,7 @@ impl ServerTls {
         self.optional
     }
 
-    /// Ends when the client has shown what it speaks, and it is encrypted if it is to be. The caller bounds the time.
+    /// Detects whether the client uses TLS and, if so, completes the handshake. The caller must apply a time-out.
     pub(crate) async fn receive(&self, socket: WatchedWrites<TcpStream>) -> Result<Line, Refused> {
         let mut first = [0];
         match socket.get_ref().peek(&mut first).await {
@@ -140,13 +141,13 @@ impl ServerTls {
             tracing::debug!(%error, "a client's TLS handshake failed");
             Refused("tls_failed")
         };
-        // Whoever says nothing, or half of it, holds nobody up.
+        // Read the ClientHello before taking a permit, so that a silent or slow client blocks no other handshake.
         let begun = LazyConfigAcceptor::new(Acceptor::default(), socket)
             .await
             .map_err(failed)?;
         let accepted = {
             let _turn = self.computing.acquire().await.expect("nobody closes the semaphore");
-            // Whatever else is ready goes first, while this one keeps its place and so holds back the other handshakes.
+            // Let other ready tasks run first. The permit stays held, which holds back further handshakes.
             tokio::task::yield_now().await;
             begun.into_stream_with(Arc::clone(&self.config), |session| {
                 session.set_buffer_limit(Some(BUFFER_BYTES));
@@ -162,13 +163,13 @@ impl ServerTls {
     }
 }
 
-/// Says in HTTP what is wrong, to a client that does not speak TLS.
+/// Sends a plain HTTP 400 that explains the problem to a client that does not use TLS.
 async fn refuse_plain(mut socket: WatchedWrites<TcpStream>) {
     let problem = Problem {
         type_: "about:blank".to_owned(),
         title: "Bad Request".to_owned(),
         status: 400,
-        detail: "this node speaks only TLS: begin its address with https://".to_owned(),
+        detail: "this node accepts only TLS connections: use an https:// URL".to_owned(),
         code: "bad_request".to_owned(),
         request_id: String::new(),
         retryable: false,

@@ -1,6 +1,6 @@
-//! What was made of files, and is made again when they change.
+//! A value that is loaded from files and reloaded when they change.
 //!
-//! The files are read again and again and compared. So it does not matter how a tool replaces them: by writing, by
+//! The files are polled and their contents compared. So it does not matter how a tool replaces them: by overwriting, by
 //! renaming another file over them, or by swapping a symbolic link somewhere on their path.
 
 use std::path::PathBuf;
@@ -12,21 +12,23 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::TlsMetrics;
 
-/// Three small files, most of the time out of memory.
+/// The polling interval. A poll is cheap, because it reads at most three small files, usually from the page cache.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Tools replace a certificate and its key one after the other: what is wrong only at one look is not said.
+/// The number of polls that must see the same unusable files before a warning is logged. Tools replace a certificate
+/// and its key one after the other, so a single bad poll is normal.
 const LOOKS_BEFORE_WARNING: u32 = 2;
-/// So long before its end, a certificate is spoken of each day.
+/// A certificate that expires within this many seconds causes a daily warning.
 pub const ENDS_SOON_S: i64 = 14 * DAY_S;
 const DAY_S: i64 = 24 * 3600;
 const SAY_AGAIN: Duration = Duration::from_secs(24 * 3600);
 
-/// Something that was made of files.
+/// A value that was built from the contents of files.
 pub struct Made<T> {
     pub value: T,
-    /// Until when it is good, in seconds since 1970.
+    /// The expiry time, in seconds since 1970.
     pub expires_s: i64,
-    /// Why others refuse it at present. A node starts with it all the same, but it never replaces an earlier one.
+    /// The reason why others would currently reject the value, if any. A node starts with such a value, but never
+    /// replaces an earlier value with it.
     pub flaw: Option<String>,
 }
 
@@ -35,22 +37,22 @@ type Make<T> = dyn Fn(&[Vec<u8>]) -> Result<Made<T>, String> + Send + Sync;
 type OnChange<T> = dyn Fn(&T) + Send + Sync;
 
 pub struct Live<T> {
-    /// For logs and metrics.
+    /// The port label for logs and metrics.
     port: &'static str,
     files: Vec<PathBuf>,
     make: Box<Make<T>>,
-    /// Held for a clone, never across an await.
+    /// The value in use. The lock is held only to clone or replace it, never across an await.
     current: RwLock<Arc<T>>,
-    /// Of the one who looks.
+    /// The state of the polling thread.
     seen: Mutex<Seen>,
     metrics: TlsMetrics,
     on_change: OnceLock<Box<OnChange<T>>>,
 }
 
 struct Seen {
-    /// Hash of what is in use. The key itself is not kept twice.
+    /// The hash of the file contents in use. A hash avoids keeping a second copy of the key.
     used: u128,
-    /// What could not be used, and how often it was seen.
+    /// The hash of the last unusable contents, and the number of polls that saw them.
     doubted: Option<(u128, u32)>,
     expires_s: i64,
     warned: Option<Instant>,
@@ -65,10 +67,10 @@ impl<T> std::fmt::Debug for Live<T> {
 }
 
 impl<T: Send + Sync + 'static> Live<T> {
-    /// `make` gets the contents in the order of the files.
+    /// Reads the files and builds the first value. `make` receives the contents in the order of `files`.
     ///
     /// # Errors
-    /// Says what is wrong with them.
+    /// Fails if the files cannot be read, or if `make` fails.
     pub fn open(
         port: &'static str,
         files: Vec<PathBuf>,
@@ -103,7 +105,7 @@ impl<T: Send + Sync + 'static> Live<T> {
         }))
     }
 
-    /// Shows what is in use now, and each replacement once it is in use. Call it once, before [`Live::keep_current`].
+    /// Calls `show` with the current value, and again after each reload. Call this once, before [`Live::keep_current`].
     pub fn observe(&self, show: impl Fn(&T) + Send + Sync + 'static) {
         self.on_change.get_or_init(|| Box::new(show))(&self.get());
     }
@@ -112,13 +114,13 @@ impl<T: Send + Sync + 'static> Live<T> {
         Arc::clone(&self.current.read().expect("nothing panics while it holds the lock"))
     }
 
-    /// Looks at the files for as long as somebody has this.
+    /// Starts polling the files until this value is dropped.
     ///
-    /// It does so in a thread of its own, for which nobody waits: the files may lie on a disk that hangs, and a runtime
-    /// ends only when all that it was given to do has ended.
+    /// Polling uses a detached thread, because the files may be on a disk that hangs. A blocked task on the runtime
+    /// would prevent the runtime from shutting down.
     ///
     /// # Errors
-    /// When the system has no thread for it.
+    /// Fails if the thread cannot be started.
     pub fn keep_current(self: &Arc<Self>) -> Result<(), String> {
         let this = Arc::downgrade(self);
         let work = move || {
@@ -134,7 +136,7 @@ impl<T: Send + Sync + 'static> Live<T> {
             .map_err(|error| format!("failed to start a thread: {error}"))
     }
 
-    /// What the files hold now, if it may replace what is in use.
+    /// Builds a value from the new contents. Fails if it must not replace the value in use.
     fn renewal(&self, contents: &[Vec<u8>]) -> Result<Made<T>, String> {
         let made = (self.make)(contents)?;
         match made.flaw {
@@ -152,7 +154,8 @@ impl<T: Send + Sync + 'static> Live<T> {
                 self.reject(0);
             }
         } else {
-            // At each look, even if the files are the same: a certificate that is not valid yet will be.
+            // Retry at every poll, even with the same contents, because a certificate that is not valid yet may become
+            // valid.
             match contents.and_then(|contents| self.renewal(&contents)) {
                 Ok(made) => {
                     *self.current.write().expect("nothing panics while it holds the lock") = Arc::new(made.value);
@@ -170,7 +173,7 @@ impl<T: Send + Sync + 'static> Live<T> {
                     tracing::info!(
                         port = self.port,
                         days = days_left(made.expires_s),
-                        "the certificate's files have changed: new connections use the new ones"
+                        "the certificate files have changed: new connections use the new certificate"
                     );
                 }
                 Err(why) => {
@@ -185,7 +188,7 @@ impl<T: Send + Sync + 'static> Live<T> {
                             port = self.port,
                             files = listed(&self.files),
                             why,
-                            "the certificate's files have changed and cannot be used: the node goes on with the earlier one"
+                            "the certificate files have changed but are unusable: the node keeps the old certificate"
                         );
                     }
                 }
@@ -254,7 +257,8 @@ mod tests {
         is_noon: Arc<AtomicBool>,
     }
 
-    /// Of a file `a` whose first word is when it expires, and that must have two words. `late` is good from noon on.
+    /// Watches a file `a`, which must hold an expiry time and a value. The value `late` is valid only once `is_noon` is
+    /// set.
     fn bench() -> Bench {
         let dir = tempfile::tempdir().unwrap();
         let is_noon = Arc::new(AtomicBool::new(false));
@@ -316,7 +320,7 @@ mod tests {
         assert_eq!(
             bench.state(),
             ("one".to_owned(), 9_000_000_000, 0),
-            "it may be written just now"
+            "one bad poll is tolerated, because the file may be half-written"
         );
         bench.live.look();
         assert_eq!(bench.state(), ("one".to_owned(), 9_000_000_000, 1));
@@ -326,7 +330,7 @@ mod tests {
         assert_eq!(bench.state().2, 1);
         std::fs::write(&a, "9000000000 one").unwrap();
         bench.live.look();
-        assert_eq!(bench.state(), ("one".to_owned(), 9_000_000_000, 0), "it is what it was");
+        assert_eq!(bench.state(), ("one".to_owned(), 9_000_000_000, 0), "the file is restored");
     }
 
     #[test]
