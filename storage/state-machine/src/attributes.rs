@@ -1,6 +1,6 @@
-//! Attributes: a JSON object that users and rooms carry and the store does not understand. It is
-//! kept as canonical text, so that replicas and retries agree byte for byte. It never becomes a tree, which can take a
-//! hundred times the memory of its text.
+//! Attributes: a JSON object on a user or room that the store does not interpret. It is stored as canonical text, so
+//! that replicas and retries agree byte for byte. It is never parsed into a tree, which can take a hundred times the
+//! memory of the text.
 
 mod canonical;
 #[cfg(test)]
@@ -9,8 +9,8 @@ mod tests;
 use crate::command::Command;
 
 impl Command {
-    /// JSON as commands carry it: keys sorted, no white space. None if it has more than `bytes_max` bytes in that form.
-    /// The error says why the text is not JSON.
+    /// Converts JSON to the canonical form that commands carry: keys sorted, no white space. Returns `None` if the
+    /// result is longer than `bytes_max` bytes, and an error message if the text is not valid JSON.
     pub fn canonical_json(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
         canonical::of_request(text, bytes_max)
     }
@@ -19,7 +19,7 @@ impl Command {
 /// The canonical text of an object.
 pub(crate) struct Object(String);
 
-/// The object in the text, or why there is none.
+/// Parses a JSON object, or returns an error message.
 pub(crate) fn parse(text: &str) -> Result<Object, String> {
     object(canonical::of(text, usize::MAX)?)
 }
@@ -29,31 +29,31 @@ fn object(canonical: Option<String>) -> Result<Object, String> {
     object.map(Object).ok_or_else(|| "not a JSON object".to_owned())
 }
 
-/// Takes the text out.
+/// Returns the canonical text and leaves the object empty.
 pub(crate) fn write(object: &mut Object) -> String {
     std::mem::take(&mut object.0)
 }
 
-/// Canonical text of any value but null.
+/// Returns the canonical text of any JSON value except null.
 pub(crate) fn canonical_value(text: &str) -> Result<String, String> {
     match canonical::of(text, usize::MAX)? {
-        Some(text) if text == "null" => Err("null is no value".to_owned()),
+        Some(text) if text == "null" => Err("must not be null".to_owned()),
         Some(text) => Ok(text),
         None => Err("too long".to_owned()),
     }
 }
 
-/// JSON Merge Patch (RFC 7396) of two canonical texts.
+/// Applies a JSON Merge Patch (RFC 7396). Both texts must be canonical.
 pub(crate) fn merge(target: Option<&str>, patch: &str) -> Result<String, String> {
-    // An earlier patch may have left a key first that `parse` takes for more than a key.
+    // An earlier patch may have moved `serde_json`'s reserved key to the front, where `parse` treats it specially.
     let read = |text| parse(text).or_else(|_| object(canonical::literally(text)?));
     let (target, patch, mut merged) = (read(target.unwrap_or("{}"))?, read(patch)?, String::new());
     merge_objects(&mut target.0.as_str(), &mut patch.0.as_str(), &mut merged);
     Ok(merged)
 }
 
-/// Takes an object from the start of each text, in one pass. Their keys are sorted. The parser bounds the nesting, and so the
-/// recursion.
+/// Consumes one object from the start of each text and merges them in one pass. Their keys must be sorted. The parser
+/// limits the nesting, which bounds the recursion.
 fn merge_objects(target: &mut &str, patch: &mut &str, out: &mut String) {
     out.push('{');
     let (mut old, mut new) = (take_key(target), take_key(patch));
@@ -87,7 +87,7 @@ fn merge_objects(target: &mut &str, patch: &mut &str, out: &mut String) {
     out.push('}');
 }
 
-/// Takes all up to an object's next value, or its end.
+/// Consumes and returns an object's next key. At the end of the object, consumes the brace and returns `None`.
 fn take_key(rest: &mut &str) -> Option<String> {
     if let Some(after) = rest.strip_prefix("{}").or(rest.strip_prefix('}')) {
         *rest = after;
@@ -99,7 +99,7 @@ fn take_key(rest: &mut &str) -> Option<String> {
     Some(serde_json::from_str(key).expect("a canonical key is a string"))
 }
 
-/// Takes a key or a value of an object.
+/// Consumes and returns one key or value of an object.
 fn take_value<'a>(rest: &mut &'a str) -> &'a str {
     let (mut depth, mut in_string, mut is_escaped) = (0, false, false);
     let end = rest.bytes().position(|byte| {
@@ -115,7 +115,7 @@ fn take_value<'a>(rest: &mut &'a str) -> &'a str {
         }
         false
     });
-    let (value, after) = rest.split_at(end.expect("a canonical object has an end"));
+    let (value, after) = rest.split_at(end.expect("a canonical object has a closing brace"));
     *rest = after;
     value
 }

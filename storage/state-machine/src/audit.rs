@@ -1,10 +1,13 @@
-//! The audit: who did what, from where. While a node follows it, apply writes a record beside each change that people make,
-//! under the change's revision. So all nodes have the same records in the same order, and none is lost with a node.
+//! The audit: who did what, and from which address. While at least one node exports the audit, apply stores a record
+//! with each change that a user makes, under the change's revision. All nodes therefore have the same records in the
+//! same order, and losing a node loses no record.
 //!
-//! - What is no change (refusals, what admins read, nodes that come and go) the asked node proposes as a [`NoteAudit`].
-//! - Each node that writes the records down says how far it is with [`KeepAudit`]. While there is none, apply writes none.
-//! - [`crate::TrimJournal`] cuts the records together with the journal.
-//! - No record has a password, a token, or a text: `deeds` says what is taken from each command.
+//! - Actions that change no state (refusals, reads by admins, adding and removing nodes) are proposed as a
+//!   [`NoteAudit`] by the node that received the request.
+//! - Each node that exports the records reports its progress with [`KeepAudit`]. While no node does, apply stores no
+//!   records.
+//! - [`crate::TrimJournal`] deletes old records together with the journal.
+//! - Records never contain passwords, tokens or message texts. The `deeds` module selects the fields of each command.
 
 mod deeds;
 mod origin;
@@ -27,35 +30,35 @@ use crate::rows::Row;
 use crate::version::AUDIT;
 use crate::view::{Overlay, View};
 
-/// What the audit says of a revision.
+/// The audit records of one revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AuditRow {
     /// The leader's wall clock.
     at_ms: u64,
-    /// One, or those of a [`NoteAudit`].
+    /// A single record, or all records of a [`NoteAudit`].
     records: Vec<Record>,
 }
 
-/// The nodes that write the audit down, and how far each is. Gone with the last of them.
+/// The nodes that export the audit, each with its position. The row is deleted when the last node stops.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct AuditorsRow {
     places: Vec<(u64, Position)>,
 }
 
-/// Somebody did something, or tried to.
+/// One audited action, successful or not.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Record {
-    /// None: nobody that the store knows.
+    /// The user who acted. `None` if the user is unknown.
     pub by: Option<Person>,
     pub origin: Origin,
     pub deed: Deed,
     pub about: Vec<About>,
     pub end: End,
-    /// It happened so often within a moment.
+    /// How many identical actions in quick succession this record stands for.
     pub times: u32,
 }
 
-/// Who somebody was at that time.
+/// A user's id, name and role at the time of the action.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Person {
     pub id: UserId,
@@ -63,11 +66,11 @@ pub struct Person {
     pub role: UserRole,
 }
 
-/// What came of it.
+/// The result of an audited action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum End {
     Done,
-    /// Written down before it is begun, because the asked node may not live to tell the end.
+    /// The action is recorded before it starts, because the node may not survive to record the result.
     Begun,
     Refused(Code),
 }
@@ -82,7 +85,7 @@ impl From<&Who> for Person {
     }
 }
 
-/// What is to be written if the command changes something.
+/// An audit record that is written only if its command changes something.
 pub(crate) struct Pending {
     who: Person,
     origin: Origin,
@@ -91,7 +94,7 @@ pub(crate) struct Pending {
 }
 
 impl Pending {
-    /// None: the audit does not tell of such commands, or nobody follows it.
+    /// Prepares the record for a command. Returns `None` if the command is not audited or no node exports the audit.
     pub(crate) fn of<V: View>(
         read: &Reader<'_, V>,
         who: &Who,
@@ -113,7 +116,7 @@ impl Pending {
         }))
     }
 
-    /// Call it once the command has changed something, which has the revision.
+    /// Writes the record under `rev`. Call it after the command has made its change in that revision.
     pub(crate) fn write<V: View>(
         self,
         state: &mut Overlay<V>,
@@ -128,7 +131,7 @@ impl Pending {
         if let (Response::Message(message), Some(by)) = (answer, &by)
             && message.sender_id.0 == Some(by.id)
         {
-            // The message's revisions tell of it. Programs edit their own messages many times a second.
+            // Skip edits of one's own message. The edit history already shows them, and bots edit many times a second.
             return Ok(());
         }
         let record = Record {
@@ -148,7 +151,7 @@ impl Pending {
     }
 }
 
-/// Somebody who had not signed in, so that the node asked for him as root.
+/// Finds the acting user of a request that was made without signing in, which the node proposed as root.
 fn himself<V: View>(read: &Reader<'_, V>, about: &[About], answer: &Response) -> Result<Option<Person>, Fatal> {
     let name = match answer {
         Response::SessionCreated(session) => Some(&session.user),
@@ -162,29 +165,29 @@ fn himself<V: View>(read: &Reader<'_, V>, about: &[About], answer: &Response) ->
     Ok(named.map(|Named { id, name, role }| Person { id, name, role }))
 }
 
-/// Whether a node writes the audit down.
+/// Returns whether any node exports the audit.
 pub fn is_kept<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     view.look(&at::Auditors {}.encode(space), &mut |_| Ok(()))
 }
 
-/// Which nodes do, and how far they are.
+/// Returns the nodes that export the audit, each with its position.
 pub fn places<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<(u64, Position)>, Fatal> {
     let row: Option<AuditorsRow> = Reader { view, space }.row(at::Auditors {})?;
     Ok(row.unwrap_or_default().places)
 }
 
-/// A part of the audit.
+/// A page of audit records.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Trail {
-    /// Each with the position after it, and its time by a wall clock.
+    /// The records, each with the position after it and its wall clock time in milliseconds.
     pub records: Vec<(Position, u64, Record)>,
-    /// Where to go on.
+    /// The position from which to read the next page.
     pub next: Position,
-    /// Where the kept part begins, if there may have been others before it.
+    /// The start of the retained audit, if records between the requested position and that start may be missing.
     pub gap: Option<Position>,
 }
 
-/// What happened after a position, oldest first: whole revisions, until there are `limit` records.
+/// Returns the records after a position, oldest first. Reads whole revisions until it has at least `limit` records.
 pub fn after<V: View + ?Sized>(view: &V, space: SpaceId, position: Position, limit: usize) -> Result<Trail, Fatal> {
     let system = Reader { view, space }.system()?;
     let whole = |revision| Position::after(system.epoch, space, revision);
@@ -228,7 +231,7 @@ pub fn after<V: View + ?Sized>(view: &V, space: SpaceId, position: Position, lim
     Ok(trail)
 }
 
-/// Forgets the records up to this revision, which is not among them.
+/// Deletes the records of all revisions before `kept_from`.
 pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
     let from = Group::all::<at::Audit>().range(context.space).start;
     let to = at::Audit { rev: kept_from }.encode(context.space);
@@ -238,8 +241,10 @@ pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -
     Ok(())
 }
 
-/// Says how far a node has written the audit down; none: it does so no longer. A new one begins with what happens from now
-/// on. Never back: an earlier proposal may come late. For root: the node, or the leader for one that is gone.
+/// Stores how far a node has exported the audit. A `position` of `None` means that the node has stopped exporting. A
+/// new node starts at the current revision. The position never moves back, because an earlier proposal may arrive late.
+///
+/// Root only. The node proposes it for itself, or the leader does for a removed node.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct KeepAudit {
     pub node: u64,
@@ -287,19 +292,19 @@ impl Rules for KeepAudit {
     }
 }
 
-/// Whom a note is about.
+/// The acting user of a note.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum By {
-    /// As the asked node knew him then: by the time this is applied, his session may have ended.
+    /// The user as the receiving node resolved them. The session may have ended by the time the note is applied.
     Person(Person),
-    /// Root, or somebody whom that node did not know yet, because he had signed in at another one a moment ago.
+    /// Root, or a caller that the node could not resolve because they had only just signed in on another node.
     Caller(Caller),
 }
 
-/// What a node has to say that is no change of the state.
+/// An audit record, proposed by a node, for an action that does not change the state.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Note {
-    /// None: nobody has said who he is.
+    /// The acting user. `None` if the request was anonymous.
     pub by: Option<By>,
     pub origin: Origin,
     pub deed: Deed,
@@ -308,7 +313,7 @@ pub struct Note {
     pub times: u32,
 }
 
-/// Adds to the audit. For root: the asked node.
+/// Adds records to the audit. The node that received the requests proposes it as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NoteAudit {
     pub notes: Vec<Note>,
@@ -326,7 +331,7 @@ impl Rules for NoteAudit {
             1..=AUDIT_NOTES_MAX => Ok(()),
             _ => Err(Rejection::new(
                 Code::BadRequest,
-                format!("there are 1 to {AUDIT_NOTES_MAX} notes"),
+                format!("the number of audit notes must be 1 to {AUDIT_NOTES_MAX}"),
             )),
         }
     }

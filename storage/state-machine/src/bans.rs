@@ -1,6 +1,7 @@
-//! Bans: people who may neither read a room nor write to it, even if it is public.
+//! Bans. A banned user can neither read a room nor write to it, even if the room is public.
 //!
-//! A room that has banned somebody says so in the row that everybody who comes reads, so that others cost nothing.
+//! The room's name row, which every request reads anyway, has a flag for bans. Rooms without bans therefore need no
+//! extra lookup.
 
 use bincode::{Decode, Encode};
 
@@ -26,26 +27,26 @@ pub struct BanRow {
     by: String,
     reason: Option<String>,
     at_ms: u64,
-    /// For showing.
+    /// The end of the ban on the wall clock, for display only.
     until_ms: Option<u64>,
-    /// The same on the replicated clock.
+    /// The end of the ban on the replicated clock.
     expires_ms: Option<u64>,
     rev: Revision,
 }
 
-/// Bans somebody from a room, or lifts the ban. For owners and moderators, against strangers and plain members, who are
-/// none any more then.
+/// Bans a user from a room, or lifts the ban. Owners and moderators may ban non-members and plain members. A banned
+/// member is removed from the room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BanUser {
     pub room: String,
     pub user: String,
-    /// None: no ban any more.
+    /// The ban to set. `None` lifts the ban.
     pub ban: Option<NewBan>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct NewBan {
-    /// None: for ever.
+    /// The end of the ban on the wall clock. `None` for a permanent ban.
     pub until_ms: Option<u64>,
     pub reason: Option<String>,
 }
@@ -130,7 +131,7 @@ impl Rules for BanUser {
     }
 }
 
-/// Refuses whoever is banned, at a time of the replicated clock.
+/// Refuses the caller if they are banned from the room at `who.now_ms` on the replicated clock.
 pub(crate) fn check<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &Who,
@@ -153,7 +154,7 @@ pub(crate) fn check<V: View + ?Sized>(
     }
 }
 
-/// Refuses to let somebody in who is banned.
+/// Refuses to add or invite `user` if they are banned from the room.
 pub(crate) fn check_other<V: View>(
     context: &Context<'_, V>,
     room_name: &str,
@@ -173,7 +174,7 @@ pub(crate) fn check_other<V: View>(
     }
 }
 
-/// Who is banned from a room, in the order in which the accounts were made. For owners and moderators.
+/// Lists a room's bans, ordered by user id. For owners and moderators.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListBans {
     pub room: String,
@@ -194,7 +195,7 @@ pub struct Ban {
 impl Ask for ListBans {
     type Answer = Listed<Ban, UserId>;
 
-    /// It also passes the bans that have run out, and those of deleted users.
+    /// The scan may have to skip many expired bans and bans of deleted users.
     fn may_take_long(&self) -> bool {
         true
     }

@@ -1,4 +1,4 @@
-//! Blocked people: they cannot write to whoever has blocked them, invite him or mention him.
+//! Blocking. A blocked user cannot send direct messages to the user who blocked them, nor invite or mention that user.
 
 use bincode::{Decode, Encode};
 
@@ -25,11 +25,11 @@ pub struct BlockedRow {
     rev: Revision,
 }
 
-/// Somebody has blocked the user, or had: only then is there anything to look for.
+/// Marks a user who has ever been blocked. Block checks are skipped for users without this row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ShunnedRow {}
 
-/// Blocks a user for the caller, or not any more.
+/// Blocks or unblocks a user for the caller.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BlockUser {
     pub user: String,
@@ -77,7 +77,7 @@ impl Rules for BlockUser {
     }
 }
 
-/// How many the user has blocked. At the limit, those who are gone are forgotten.
+/// Counts the users that `user` has blocked. At the limit, it first removes the blocks of deleted users.
 fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, Fatal> {
     let range = Group::of::<at::Blocked>(user).range(context.space);
     let rows = context.state.scan(&range.start, &range.end, false, BLOCKED_MAX)?;
@@ -94,7 +94,7 @@ fn count<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<usize, F
     Ok(count)
 }
 
-/// Refuses whoever has been blocked by one of these people.
+/// Refuses the caller if any of the named users has blocked them.
 pub(crate) fn check_all<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, names: &[String]) -> Result<(), Stop> {
     if names.is_empty() || read.row(at::Shunned { user: who.id })?.is_none() {
         return Ok(());
@@ -107,7 +107,7 @@ pub(crate) fn check_all<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, names
     Ok(())
 }
 
-/// Whether somebody has blocked the sender.
+/// Returns whether the user `by` has blocked `sender`.
 pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId, by: UserId) -> Result<bool, Fatal> {
     Ok(read.row(at::Shunned { user: sender })?.is_some()
         && read
@@ -118,7 +118,7 @@ pub(crate) fn is_blocked<V: View + ?Sized>(read: &Reader<'_, V>, sender: UserId,
             .is_some())
 }
 
-/// Refuses whoever has been blocked by him. Admins come through.
+/// Refuses the caller if the user `by` has blocked them. Admins are exempt.
 pub(crate) fn check<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, by: &Named) -> Result<(), Stop> {
     match !who.is_admin() && is_blocked(read, who.id, by.id)? {
         true => Err(Refusal::Blocked { user: by.name.clone() }.into()),
@@ -126,7 +126,7 @@ pub(crate) fn check<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, by: &Name
     }
 }
 
-/// Refuses to write to somebody directly who has blocked the caller.
+/// Refuses a write to a direct room if the other member has blocked the caller.
 pub(crate) fn check_direct<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, room: &RoomNameRow) -> Result<(), Stop> {
     if room.kind != RoomKind::Direct || read.row(at::Shunned { user: who.id })?.is_none() {
         return Ok(());
@@ -147,7 +147,7 @@ pub(crate) fn check_direct<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, ro
     Ok(())
 }
 
-/// Whom the caller has blocked.
+/// Lists the users that the caller has blocked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListBlocked;
 

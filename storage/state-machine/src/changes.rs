@@ -1,7 +1,7 @@
-//! The change feed: every change of the store in one order, for the services around a chat.
+//! The change feed: all changes of the store in one order, for external services.
 //!
-//! It reads the journal, which names what was touched and holds no content. An [`Item`] is one such name, small enough for a
-//! consumer group to keep. [`ShowChanges`] adds the present content.
+//! The feed reads the journal, which holds references to what changed but no content. An [`Item`] is one such
+//! reference, small enough for a consumer group to store. [`ShowChanges`] adds the current content.
 
 mod follower;
 pub(crate) mod index;
@@ -29,14 +29,14 @@ use crate::version::BUS;
 use crate::view::View;
 use crate::{names, news};
 
-/// Revisions that one question looks through. The answer then says that there is more.
+/// The maximum number of revisions that one query scans. At the limit, the response reports that there is more.
 const LOOKED_MAX: usize = 4096;
-/// Revisions that are read from the journal at a time.
+/// The number of revisions read from the journal at a time.
 const STEP: usize = 64;
 
 macro_rules! kinds {
     ($($kind:ident = $name:literal,)*) => {
-        /// What kind of change it is. Tags are never reused: new kinds go to the end.
+        /// The kind of a change. Tags are never reused, so add new kinds at the end.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
         pub enum ChangeKind {
             $($kind,)*
@@ -45,7 +45,7 @@ macro_rules! kinds {
         impl ChangeKind {
             pub const ALL: &[ChangeKind] = &[$(ChangeKind::$kind),*];
 
-            /// The event's name in the API.
+            /// Returns the event's name in the API.
             pub fn name(self) -> &'static str {
                 match self {
                     $(ChangeKind::$kind => $name,)*
@@ -81,17 +81,17 @@ impl ChangeKind {
     }
 }
 
-/// One change without its content. A batch is an item for each message.
+/// One change without its content. A batch of messages yields one item per message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Item {
-    /// A reader who has seen it goes on here. No other change has this position.
+    /// The position from which to continue after this change. It is unique to the change.
     pub position: Position,
     pub kind: ChangeKind,
     touched: Touched,
 }
 
 impl Item {
-    /// None: it happened outside rooms.
+    /// Returns the room in which the change happened, if any.
     pub fn room(&self) -> Option<RoomId> {
         room_of(self.touched)
     }
@@ -114,7 +114,7 @@ fn room_of(touched: Touched) -> Option<RoomId> {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Wanted {
     pub room: Option<String>,
-    /// None: all kinds, also those of later releases.
+    /// The wanted kinds. `None` means all kinds, including those of future releases.
     pub events: Option<BTreeSet<ChangeKind>>,
 }
 
@@ -123,7 +123,7 @@ impl Wanted {
         self.room.as_ref().map_or(Ok(()), |room| names::check("room", room))
     }
 
-    /// Looks the room up. A later room of the same name is another room.
+    /// Builds a filter by resolving the room name to an id. A later room with the same name will not match.
     pub(crate) fn filter<V: View + ?Sized>(self, read: &Reader<'_, V>) -> Result<Filter, Stop> {
         let room = self.room.as_ref().map(|name| read.room_in_path(name)).transpose()?;
         Ok(Filter {
@@ -157,13 +157,14 @@ impl Filter {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Start {
     Now,
-    /// With the oldest change that is kept.
+    /// At the oldest retained change.
     Oldest,
     After(Position),
 }
 
 impl Start {
-    /// Refuses a position that the journal does not reach back to. One that is ahead of this state is let through.
+    /// Resolves the start to a position. Refuses a position that is older than the journal, but accepts one that is
+    /// ahead of this state.
     pub(crate) fn position<V: View + ?Sized>(self, read: &Reader<'_, V>, system: &SystemRow) -> Result<Position, Stop> {
         let (needed, version) = (BUS, read.version()?);
         let oldest = journal::start(read.view, read.space)?.ok_or(Refusal::VersionTooLow { needed, version })?;
@@ -182,26 +183,28 @@ impl Start {
     }
 }
 
-/// The end of the last revision that a reader at the position has seen completely.
+/// Returns the end of the last revision that a reader at `position` has seen completely.
 fn whole_before(position: Position) -> Position {
     let back = u64::from(position.index != Position::WHOLE);
     let revision = Revision(position.revision.0.saturating_sub(back));
     Position::after(position.epoch, position.space, revision)
 }
 
-/// How far a walk through the journal came.
+/// The progress of a journal scan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Walked {
-    /// Never beyond what the journal has: inside apply, it lacks the commands of the present entry.
+    /// The position to continue from. It never passes the journal's end. During apply, the journal does not yet include
+    /// the current entry.
     pub(crate) next: Position,
-    /// It stopped before the journal's end.
+    /// Whether the scan stopped before the journal's end.
     pub(crate) more: bool,
-    /// When the first revision after the start was made, on the replicated clock.
+    /// The time of the first revision after the scan's start, on the replicated clock.
     pub(crate) first_at_ms: Option<u64>,
 }
 
-/// Shows the wanted changes after a position to `visit`, until that answers false or `looked_max` revisions were looked at.
-/// What the [`index`] lets it skip does not count. None: the journal does not reach back to the position.
+/// Calls `visit` for each wanted change after a position, until it returns false or `looked_max` revisions have been
+/// scanned. Revisions skipped by means of the [`index`] do not count. Returns `None` if the journal does not reach back
+/// to the position.
 pub(crate) fn walk<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (after, filter): (Position, &Filter),
@@ -250,7 +253,8 @@ pub(crate) fn walk<V: View + ?Sized>(
     Ok(Some(walked))
 }
 
-/// Goes to the journal's end without reading what lies between. So hooks of quiet rooms cost little, however busy others are.
+/// Skips to the journal's end without reading the rows in between. This keeps the hooks of quiet rooms cheap while
+/// other rooms are busy.
 fn pass_over<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<Option<Walked>, Fatal> {
     let Some(first) = journal::after(read.view, read.space, whole_before(after), 1)? else {
         return Ok(None);
@@ -263,7 +267,8 @@ fn pass_over<V: View + ?Sized>(read: &Reader<'_, V>, after: Position) -> Result<
     }))
 }
 
-/// The position at which `visit` stopped, if it did. Positions count as those of feeds do.
+/// Visits the wanted changes of one revision. Returns the position at which `visit` stopped, if it did. Indexes within
+/// the revision are counted as in user feeds.
 fn walk_revision<V: View + ?Sized>(
     read: &Reader<'_, V>,
     (whole, seen): (Position, u32),
@@ -312,10 +317,12 @@ fn walk_revision<V: View + ?Sized>(
     Ok(None)
 }
 
-/// None: the feed does not tell of it, or another part of the same change does.
+/// Returns the kind of one part of a change. Returns `None` if the feed omits the part, or if another part of the same
+/// change covers it.
 fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched) -> Result<Option<ChangeKind>, Fatal> {
     Ok(match part {
-        // Without a row, its kind went with its room, or it only began a redaction of many messages, which are told one by one.
+        // The row is missing if the room was deleted, or if the change only started a bulk redaction. The messages of a
+        // bulk redaction are reported one by one.
         Touched::InRoom { room } => read
             .row(at::Feed { room, rev, index: 0 })?
             .map(|row| kind_in_room(&row.body)),
@@ -324,7 +331,7 @@ fn kind_of<V: View + ?Sized>(read: &Reader<'_, V>, rev: Revision, part: Touched)
     })
 }
 
-/// Of an event that the journal has as [`Touched::InRoom`].
+/// Returns the kind of an event that the journal records as [`Touched::InRoom`].
 fn kind_in_room(body: &EventBody) -> ChangeKind {
     match body {
         EventBody::Reaction { .. } => ChangeKind::Reaction,
@@ -333,7 +340,7 @@ fn kind_in_room(body: &EventBody) -> ChangeKind {
     }
 }
 
-/// The kind, where the journal alone tells it.
+/// Returns the kind of a change if the journal alone determines it.
 fn plain_kind(part: Touched) -> Option<ChangeKind> {
     Some(match part {
         Touched::Messages { .. } => ChangeKind::Message,
@@ -357,7 +364,7 @@ fn plain_kind(part: Touched) -> Option<ChangeKind> {
     })
 }
 
-/// A page of the feed. For admins and services.
+/// Reads a page of the change feed. For admins and services.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListChanges {
     pub from: Start,
@@ -369,7 +376,8 @@ pub struct ListChanges {
 pub struct ChangesPage {
     pub changes: Vec<Shown>,
     pub next: Position,
-    /// Ask again at once. The page may be empty all the same, if nothing that it looked through was wanted.
+    /// Whether the reader should ask again at once. This can be true for an empty page, if the filter matched none of
+    /// the scanned changes.
     pub more: bool,
 }
 
@@ -385,7 +393,7 @@ impl Ask for ListChanges {
         check_within("limit", self.limit, 1..=DELIVERIES_MAX)
     }
 
-    /// A position that is ahead of this state is answered with itself.
+    /// For a position that is ahead of this state, returns an empty page with the same position.
     fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<ChangesPage, Stop> {
         who.check_bus()?;
         let filter = self.wanted.clone().filter(read)?;
@@ -407,7 +415,7 @@ impl Ask for ListChanges {
     }
 }
 
-/// What the journal cannot name by a number. Tags are never reused.
+/// A changed object that has a name but no numeric id for the journal. Tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Named {
     Record { collection: String, key: String },
@@ -427,13 +435,13 @@ impl Named {
     }
 }
 
-/// Kept as long as the journal has its revision.
+/// The name of a changed object. The row is kept as long as its revision is in the journal.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NamedRow {
     named: Named,
 }
 
-/// Names in the journal what the present revision changes.
+/// Records in the journal that the current revision changes a named object.
 pub(crate) fn name<V: View>(context: &mut Context<'_, V>, named: Named) -> Result<(), Fatal> {
     let rev = context.rev;
     let range = Group::of::<at::Named>(rev).range(context.space);
@@ -449,7 +457,7 @@ pub(crate) fn name<V: View>(context: &mut Context<'_, V>, named: Named) -> Resul
     Ok(())
 }
 
-/// Keeps the name of the room that the present revision deletes.
+/// Stores the name of the room that the current revision deletes.
 pub(crate) fn name_deleted_room<V: View>(context: &mut Context<'_, V>, room: &str) {
     if context.version >= BUS {
         let (rev, named) = (context.rev, Named::DeletedRoom { room: room.to_owned() });
@@ -457,7 +465,7 @@ pub(crate) fn name_deleted_room<V: View>(context: &mut Context<'_, V>, room: &st
     }
 }
 
-/// The journal has forgotten all before this revision.
+/// Deletes the names and index rows of revisions before `kept_from`, after the journal was trimmed.
 pub(crate) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
     let from = Group::all::<at::Named>().range(context.space).start;
     let to = Group::of::<at::Named>(kept_from).range(context.space).start;

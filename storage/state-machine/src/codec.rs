@@ -1,9 +1,10 @@
-//! The one place that knows bincode: every stored value and every frame starts with a kind and a
-//! version. Decoding is bounded and never panics on damaged bytes.
+//! Encoding and decoding with bincode. Every stored value and every frame starts with a kind and a version. Decoding is
+//! bounded and never panics on damaged bytes.
 //!
-//! Rows, commands and outcomes grow: a new field is a [`Since`], which names the cluster version that brought it. The
-//! version in front of such a value is its *form*, the newest cluster version that one of its fields needs. So what
-//! uses no new field is written as ever, and older forms are read as if they had the new fields empty.
+//! Rows, commands and outcomes can gain fields. A new field is a [`Since`], which names the cluster version that
+//! introduced it. The version byte of such a value is its *form*: the newest cluster version that any of its fields
+//! needs. A value that uses no new field therefore keeps its old encoding, and older forms decode with the new fields
+//! empty.
 
 use std::cell::{Cell, RefCell};
 use std::fmt;
@@ -16,7 +17,7 @@ use bincode::{BorrowDecode, Decode, Encode};
 
 use crate::version::VERSION_MAX;
 
-/// What a stored value or a frame is. Tags are never reused.
+/// The type of a stored value or a frame. Tags are never reused.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Kind {
     pub tag: u8,
@@ -27,7 +28,7 @@ impl Kind {
     pub const ENVELOPE: Self = Self::new(1, "Envelope");
     pub const PACKED_ENTRY: Self = Self::new(2, "PackedEntry");
     pub const OUTCOME: Self = Self::new(3, "Outcome");
-    /// An [`Self::ENVELOPE`] that may wait for company.
+    /// An [`Self::ENVELOPE`] that may be delayed to share an entry with others.
     pub const PATIENT_ENVELOPE: Self = Self::new(4, "PatientEnvelope");
     // 16..=63 and 128..: rows of the state machine, which `keys` lists. 64..=95: storage (log records, vote, applied).
     // 96..=127: frames between peers.
@@ -60,28 +61,28 @@ pub struct DecodeError {
     pub reason: String,
 }
 
-/// No value is larger: 64 MiB is well above a full entry (4 MiB) and a full append (16 MiB).
+/// The maximum size of a value. 64 MiB is well above a full entry (4 MiB) and a full append (16 MiB).
 pub const VALUE_BYTES_MAX: usize = 64 << 20;
 
-/// What a thread keeps of memory to encode in: more than a message of the usual kind needs.
+/// The largest encoding buffer that a thread keeps for reuse. It is larger than a typical message.
 const SCRATCH_BYTES_MAX: usize = 64 << 10;
 
 thread_local! {
     static SCRATCH: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
-    /// The form of the value that is being written or read, and the form that its fields need.
+    /// The form of the value being encoded or decoded, and the form that its non-empty fields need.
     static FORM: Cell<(u8, u8)> = const { Cell::new((FORM_FIRST, FORM_FIRST)) };
 }
 
-/// Of values without a [`Since`].
+/// The form of values that have no non-empty [`Since`] field.
 pub const FORM_FIRST: u8 = 1;
 /// The first cluster version that has a form of its own.
 const FORMS_FROM: u8 = 4;
-/// The newest that this build reads.
+/// The newest form that this build can read.
 const FORM_NEWEST: u8 = VERSION_MAX as u8;
 
-/// A field that came with cluster version `V`. Empty is its default: only the rules of version `V` fill it.
+/// A field that was introduced in cluster version `V`. It stays empty (the default value) below that version.
 ///
-/// Apply refuses to store a form that the cluster version does not have yet.
+/// Apply panics rather than store a form that is newer than the cluster version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Since<const V: u8, T>(pub T);
 
@@ -122,9 +123,9 @@ fn config() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<VALUE_BYTES_MAX>()
 }
 
-/// `kind`, `version`, then the value.
+/// Encodes `kind`, `version`, and then the value.
 pub fn encode<T: Encode>(kind: Kind, version: u8, value: &T) -> Vec<u8> {
-    // A buffer that grows field by field would be allocated several times for each value.
+    // Reuse a buffer, because a new one would be reallocated several times as it grows.
     SCRATCH.with_borrow_mut(|scratch| {
         scratch.clear();
         append(scratch, kind, version, value);
@@ -135,7 +136,7 @@ pub fn encode<T: Encode>(kind: Kind, version: u8, value: &T) -> Vec<u8> {
     })
 }
 
-/// `kind`, the oldest form that holds the value, then the value.
+/// Encodes `kind`, the oldest form that can hold the value, and then the value.
 pub fn encode_formed<T: Encode>(kind: Kind, value: &T) -> Vec<u8> {
     let bytes = encode(kind, FORM_FIRST, value);
     match FORM.get() {
@@ -144,7 +145,7 @@ pub fn encode_formed<T: Encode>(kind: Kind, value: &T) -> Vec<u8> {
     }
 }
 
-/// The same for a reader who knows the fields of this cluster version and no later ones: those are left out.
+/// Like `encode_formed`, but leaves out the fields that are newer than cluster version `version`.
 pub fn encode_formed_for<T: Encode>(version: u32, kind: Kind, value: &T) -> Vec<u8> {
     let bytes = encode(kind, FORM_FIRST, value);
     let (_, needed) = FORM.get();
@@ -154,12 +155,12 @@ pub fn encode_formed_for<T: Encode>(version: u32, kind: Kind, value: &T) -> Vec<
     }
 }
 
-/// The form of an encoded value.
+/// Returns the form of an encoded value.
 pub fn form(bytes: &[u8]) -> Option<u8> {
     bytes.get(1).copied()
 }
 
-/// As [`encode`], for a large value of about this size: its buffer need not grow.
+/// Like [`encode`], but for a large value. Allocates `bytes` bytes in advance, so that the buffer need not grow.
 pub fn encode_of_about<T: Encode>(bytes: usize, kind: Kind, version: u8, value: &T) -> Vec<u8> {
     let mut buffer = Vec::with_capacity(bytes);
     append(&mut buffer, kind, version, value);
@@ -182,18 +183,18 @@ impl Writer for Appending<'_> {
     }
 }
 
-/// Decodes a value of this kind in whatever form this build knows.
+/// Decodes a value of this kind in any form that this build knows.
 pub fn decode_formed<T: Decode<()>>(kind: Kind, bytes: &[u8]) -> Result<T, DecodeError> {
     decode(kind, known_form(bytes), bytes)
 }
 
-/// As [`decode_formed`], for a value whose texts stay where they lie.
+/// Like [`decode_formed`], but the value borrows its strings from `bytes`.
 pub fn borrow_decode_formed<'a, T: BorrowDecode<'a, ()>>(kind: Kind, bytes: &'a [u8]) -> Result<T, DecodeError> {
     borrow_decode(kind, known_form(bytes), bytes)
 }
 
-/// The form that the bytes say they have; if this build does not know it, the newest that it knows, which they are then
-/// refused for.
+/// Returns the form of the bytes, clamped to the forms that this build knows. Decoding an unknown form then fails with
+/// a version mismatch.
 pub(crate) fn known_form(bytes: &[u8]) -> u8 {
     form(bytes).unwrap_or(FORM_FIRST).clamp(FORM_FIRST, FORM_NEWEST)
 }
@@ -203,7 +204,7 @@ pub fn decode<T: Decode<()>>(kind: Kind, version: u8, bytes: &[u8]) -> Result<T,
     whole(kind, decode_prefix(kind, version, bytes)?)
 }
 
-/// The same of a value whose bytes stay where they lie.
+/// Like `decode`, but the value borrows from `bytes`.
 pub fn borrow_decode<'a, T: BorrowDecode<'a, ()>>(kind: Kind, version: u8, bytes: &'a [u8]) -> Result<T, DecodeError> {
     let rest = body(kind, version, bytes)?;
     let (value, used) = bincode::borrow_decode_from_slice(rest, config()).map_err(|error| DecodeError {
@@ -217,14 +218,14 @@ fn whole<T>(kind: Kind, (value, rest): (T, usize)) -> Result<T, DecodeError> {
     if rest != 0 {
         return Err(DecodeError {
             kind,
-            reason: format!("{rest} bytes too many"),
+            reason: format!("{rest} unexpected bytes after the value"),
         });
     }
     Ok(value)
 }
 
-/// Decodes the first fields of a value of this kind and version, and says how many bytes follow:
-/// for searches that look at many rows and need little of each.
+/// Decodes only the first fields of a value, and returns the number of remaining bytes. This is for searches that scan
+/// many rows and need little of each.
 pub fn decode_prefix<T: Decode<()>>(kind: Kind, version: u8, bytes: &[u8]) -> Result<(T, usize), DecodeError> {
     let rest = body(kind, version, bytes)?;
     let (value, used) = bincode::decode_from_slice(rest, config()).map_err(|error| DecodeError {
@@ -234,7 +235,7 @@ pub fn decode_prefix<T: Decode<()>>(kind: Kind, version: u8, bytes: &[u8]) -> Re
     Ok((value, rest.len() - used))
 }
 
-/// What follows kind and version, if they are these.
+/// Checks the kind and version, and returns the bytes after them.
 fn body(kind: Kind, version: u8, bytes: &[u8]) -> Result<&[u8], DecodeError> {
     let fail = |reason: String| DecodeError { kind, reason };
     match bytes {
@@ -251,7 +252,7 @@ fn body(kind: Kind, version: u8, bytes: &[u8]) -> Result<&[u8], DecodeError> {
 mod tests {
     use super::*;
 
-    /// As a build of version 3 has it.
+    /// The value as a build of cluster version 3 defines it.
     #[derive(Debug, PartialEq, Encode, Decode)]
     struct Old {
         parts: Vec<OldPart>,
@@ -269,7 +270,7 @@ mod tests {
         last: u8,
     }
 
-    /// A field may come to a value inside another one.
+    /// A nested value can gain a field too.
     #[derive(Debug, PartialEq, Encode, Decode)]
     struct Part {
         name: String,
@@ -314,7 +315,7 @@ mod tests {
             decode::<Old>(Kind::ENVELOPE, FORM_FIRST, &bytes).is_err(),
             "an old build refuses it"
         );
-        // What is encoded next does not inherit the form.
+        // The next encoded value does not inherit the form.
         assert_eq!(form(&encode_formed(Kind::ENVELOPE, &new(None))), Some(FORM_FIRST));
     }
 

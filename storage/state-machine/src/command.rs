@@ -1,5 +1,5 @@
-//! What goes into the log. An entry packs many commands; each travels in an envelope that says who
-//! asks and under which conditions, because that is decided in apply and nowhere else.
+//! The contents of the Raft log. An entry packs many commands. Each command is wrapped in an envelope with its caller
+//! and conditions, because only apply checks those.
 
 use bincode::{BorrowDecode, Decode, Encode};
 
@@ -52,14 +52,14 @@ use crate::view::View;
 /// The two clocks of an entry, stamped by the leader that proposes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct EntryMeta {
-    /// Replicated monotonic time; governs every ttl. Apply never lets it go back.
+    /// The replicated monotonic clock, which governs every ttl. Apply never lets it go back.
     pub elapsed_ms: u64,
-    /// The leader's wall clock; for showing.
+    /// The leader's wall clock, for display only.
     pub wall_ms: u64,
 }
 
-/// One Raft entry: commands that were already encoded (see [`crate::codec`]) where they arrived,
-/// so that packing and forwarding copy bytes and encode nothing twice.
+/// One Raft entry. Its commands were already encoded (see [`crate::codec`]) by the nodes that received them, so packing
+/// and forwarding only copy bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, BorrowDecode)]
 pub struct PackedEntry<'a> {
     pub meta: EntryMeta,
@@ -71,7 +71,7 @@ impl<'a> PackedEntry<'a> {
     const VERSION: u8 = 1;
 
     pub fn encode(&self) -> Vec<u8> {
-        /// Of a command's length, and of all that is no command.
+        /// An upper bound for a command's length prefix. The entry's header is counted as twice this size.
         const OVERHEAD_BYTES: usize = 16;
         let bytes: usize = self.commands.iter().map(|command| command.len() + OVERHEAD_BYTES).sum();
         codec::encode_of_about(2 * OVERHEAD_BYTES + bytes, Kind::PACKED_ENTRY, Self::VERSION, self)
@@ -81,7 +81,7 @@ impl<'a> PackedEntry<'a> {
         codec::borrow_decode(Kind::PACKED_ENTRY, Self::VERSION, bytes)
     }
 
-    /// An entry that changes nothing and marks a place in the log.
+    /// Creates an entry without commands, which only marks a point in the log.
     pub fn mark(meta: EntryMeta) -> Self {
         Self {
             meta,
@@ -89,7 +89,7 @@ impl<'a> PackedEntry<'a> {
         }
     }
 
-    /// Whether encoded bytes are a mark, without decoding commands.
+    /// Returns whether an encoded entry is a mark, without decoding its commands.
     pub fn is_mark(bytes: &[u8]) -> Result<bool, DecodeError> {
         let ((_, commands), _) = codec::decode_prefix::<(EntryMeta, u64)>(Kind::PACKED_ENTRY, Self::VERSION, bytes)?;
         Ok(commands == 0)
@@ -100,7 +100,7 @@ impl<'a> PackedEntry<'a> {
 pub struct Envelope {
     pub space: SpaceId,
     pub caller: Caller,
-    /// `X-Request-Id`, for logs. Where somebody follows the audit, a whole [`crate::audit::Origin`].
+    /// The `X-Request-Id`, for logs. While the audit is enabled, this is a full [`crate::audit::Origin`].
     pub request_id: String,
     pub idempotency: Option<Idempotency>,
     pub conditions: Conditions,
@@ -125,24 +125,25 @@ impl Envelope {
     }
 }
 
-/// Whether an encoded envelope may wait a moment, so that one entry of the log has many such commands.
+/// Returns whether an encoded envelope may be delayed briefly, so that many such commands share one log entry.
 pub fn is_patient(envelope: &[u8]) -> bool {
     envelope.first() == Some(&Kind::PATIENT_ENVELOPE.tag)
 }
 
-/// Who asks. Resolved in apply, so that a user who was made on another node a moment ago is known.
+/// The issuer of a command. It is resolved in apply, so that a user who was just created through another node is found.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Caller {
     Root,
-    /// A user's name (open mode). Unknown: `Unauthenticated`.
+    /// A user by name (open mode). An unknown name is refused as `Unauthenticated`.
     User(String),
-    /// Whoever signed in and got this token. Unknown, expired or revoked: `Unauthenticated`.
+    /// A signed-in user, by the hash of the session token. An unknown, expired or revoked token is refused as
+    /// `Unauthenticated`.
     Session(TokenHash),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Idempotency {
-    /// 1–128 visible ASCII characters. Its scope is the caller.
+    /// The key: 1–128 visible ASCII characters, scoped to the caller.
     pub key: String,
     /// A keyed hash of method, path, query, conditions and body.
     pub fingerprint: u128,
@@ -155,15 +156,15 @@ pub struct Conditions {
     /// `If-None-Match: *`: the entity must not exist.
     pub if_none_match: bool,
     pub if_lock: Option<IfLock>,
-    /// `If-Match` with anything but one revision.
+    /// `If-Match` with `*` or a list, instead of a single revision.
     pub if_match_any: Since<4, Option<IfMatchAny>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum IfMatchAny {
-    /// `*`
+    /// `If-Match: *`: the entity must exist.
     Existing,
-    /// Those that can match; there may be none.
+    /// The acceptable revisions. The list may be empty.
     OneOf(Vec<Revision>),
 }
 
@@ -191,14 +192,14 @@ pub enum Patch<T> {
     Set(T),
 }
 
-/// Where somebody waits for a lock: a node, and which run of its process.
+/// The node, and the run of its process, on which a client waits for a lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Home {
     pub node: u64,
     pub run: RunId,
 }
 
-/// What the list says of a command's key.
+/// Expands the `keyed` or `once` marker in the list of commands.
 macro_rules! key {
     (keyed) => {
         true
@@ -223,10 +224,10 @@ macro_rules! key {
 
 macro_rules! commands {
     ($($command:ident -> $answer:ty, $key:ident;)*) => {
-        /// One of the commands that there are. A tag is a place in the list.
+        /// Any command. A variant's encoded tag is its index in the list of commands.
         #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
         pub enum Command {
-            // (`self::`, because bincode's derive names the field after the place where the type begins.)
+            // `self::` is needed because bincode's derive names the field after the source location of its type.
             $($command(self::$command),)*
         }
 
@@ -249,21 +250,22 @@ macro_rules! commands {
                 }
             }
 
-            /// Whether it may come with an idempotency key.
+            /// Returns whether the command accepts an idempotency key.
             pub fn takes_key(&self) -> bool {
                 match self {
                     $(Command::$command(_) => key!($key),)*
                 }
             }
 
-            /// What is wrong with it in itself, whatever the state. Brings its fields into canonical form.
+            /// Validates the command without reading the state, and brings its fields into canonical form.
             pub fn check(&mut self) -> Result<(), Rejection> {
                 match self {
                     $(Command::$command(command) => Rules::check(command),)*
                 }
             }
 
-            /// `keep`: the answer is to be remembered under a key.
+            /// Applies the command. If `keep` is true, the result includes the value to store under the idempotency
+            /// key.
             pub(crate) fn apply<V: View>(self, context: &mut Context<'_, V>, keep: bool) -> Result<Ran, Stop> {
                 match self {
                     $(Command::$command(command) => {
@@ -283,10 +285,11 @@ macro_rules! commands {
     };
 }
 
-// Tags are never reused: new commands go to the end.
+// Tags are never reused, so add new commands at the end.
 //
-// `keyed`: what is decided under an idempotency key is answered again. `once`: a session's token is told once, to whoever
-// signed in, and who has signed out can ask nothing again; and what the nodes themselves propose, they propose until it is so.
+// `keyed` commands accept an idempotency key, and `once` commands do not. A session token is returned only once, and a
+// caller who has signed out cannot retry. The nodes' own commands need no key, because a node proposes them until they
+// take effect.
 commands! {
     CreateUser -> User, keyed;
     UpdateUser -> User, keyed;

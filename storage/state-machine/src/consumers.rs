@@ -1,8 +1,8 @@
 //! Consumer groups, and the queue that they share with hooks (docs/adr/0022-queues-over-the-journal.md).
 //!
-//! A queue copies nothing: it is a place in the [change feed](crate::changes), and a `window` of the changes before that place
-//! that are not acknowledged yet. Sends do nothing for it. `deliveries` has the commands that hand changes out and take them
-//! back, `dead` those that failed too often.
+//! A queue does not copy changes. It is a cursor in the [change feed](crate::changes), plus a `window` of the
+//! unacknowledged changes before that cursor. Sending a message therefore does no work for any queue. `deliveries` has
+//! the commands that take and settle changes, and `dead` handles the changes that failed too often.
 
 mod dead;
 mod deliveries;
@@ -34,14 +34,14 @@ use crate::rows::{Decided, Row};
 use crate::version::BUS;
 use crate::view::{Overlay, View};
 
-/// Groups of a store, and as many hooks. One more is refused.
+/// The maximum number of consumer groups in a store, and separately of hooks. Further ones are refused.
 pub const QUEUES_MAX: usize = 1000;
 pub const VISIBILITY_MS: RangeInclusive<u64> = 100..=3_600_000;
 pub const VISIBILITY_MS_DEFAULT: u64 = 30_000;
 pub const ATTEMPTS: RangeInclusive<u32> = 1..=1000;
 pub const ATTEMPTS_DEFAULT: u32 = 10;
 
-/// The numbers are stored in keys.
+/// The kind of a queue. The discriminants are stored in keys, so they must not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum QueueKind {
     Group = 0,
@@ -57,7 +57,7 @@ impl QueueKind {
     }
 }
 
-/// A group or a hook, by its name.
+/// Identifies a consumer group or a hook by its name.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Queue {
     pub kind: QueueKind,
@@ -86,7 +86,8 @@ impl Queue {
         }
     }
 
-    /// The queue, if the caller may manage it: admins and services all of them, other users the hooks that they made.
+    /// Returns the queue if the caller may manage it. Admins and services manage all queues, and other users only their
+    /// own hooks.
     pub(crate) fn find<V: View + ?Sized>(&self, read: &Reader<'_, V>, who: &Who) -> Result<QueueRow, Stop> {
         if self.kind == QueueKind::Group {
             who.check_bus()?;
@@ -100,10 +101,10 @@ impl Queue {
     }
 }
 
-/// What rarely changes of a queue.
+/// The settings of a queue, which rarely change.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct QueueRow {
-    /// The revision that made it. A later queue of the same name has another.
+    /// The revision that created the queue. A later queue with the same name has a different id.
     pub(crate) id: Revision,
     pub(crate) rev: Revision,
     pub(crate) filter: Filter,
@@ -118,11 +119,11 @@ impl QueueRow {
     }
 }
 
-/// Makes a group, or replaces its settings. For admins and services.
+/// Creates a consumer group, or replaces its settings. For admins and services.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutGroup {
     pub group: String,
-    /// None: a new group begins now, and an old one stays where it is.
+    /// Where the group starts reading. If `None`, a new group starts now and an existing group keeps its position.
     pub position: Option<Start>,
     pub wanted: Wanted,
     pub visibility_ms: u64,
@@ -168,7 +169,7 @@ impl Again for PutGroup {
     }
 }
 
-/// The queue as it is now.
+/// Returns the queue's current settings and status.
 pub(crate) fn present<V: View + ?Sized>(
     queue: &Queue,
     read: &Reader<'_, V>,
@@ -178,7 +179,7 @@ pub(crate) fn present<V: View + ?Sized>(
     Ok(Box::new(QueueInfo::of(read, system.revision, &queue.name, row)?))
 }
 
-/// Stores a new queue, or new settings of an old one.
+/// Stores a new queue, or new settings for an existing one.
 pub(crate) fn put<V: View>(
     context: &mut Context<'_, V>,
     queue: &Queue,
@@ -225,7 +226,7 @@ pub(crate) fn save<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &Q
     announce(context, queue);
 }
 
-/// Stores what is pending, and wakes those who wait for the queue's deliveries. It takes no revision.
+/// Stores the queue's window and wakes the consumers that wait for deliveries. This takes no revision.
 fn save_window<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow, window: &WindowRow) {
     context.put_unseen(at::Window { queue: row.id }, window);
     context.wake(Topic::queue(queue));
@@ -239,7 +240,7 @@ fn announce<V: View>(context: &mut Context<'_, V>, queue: &Queue) {
     }
 }
 
-/// All queues of a kind, by name.
+/// Returns all queues of one kind, ordered by name.
 pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>, kind: QueueKind) -> Result<Vec<(Queue, QueueRow)>, Fatal> {
     let range = Group::of::<at::Queue>(kind as u32).range(read.space);
     let pairs = read.view.scan(&range.start, &range.end, false, QUEUES_MAX)?;
@@ -250,7 +251,7 @@ pub(crate) fn all<V: View + ?Sized>(read: &Reader<'_, V>, kind: QueueKind) -> Re
     decoded.collect()
 }
 
-/// Deletes a group or a hook with all that is pending or dead.
+/// Deletes a consumer group or a hook, with its pending changes and dead letters.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DeleteQueue {
     pub queue: Queue,
@@ -282,7 +283,8 @@ fn delete<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) 
     context.delete_if_any(&Group::of::<at::Dead>(row.id))
 }
 
-/// A new cluster begins with this state. Deliveries end, and hooks pause, so that a copy for a trial calls nobody.
+/// Prepares the queues for a new epoch after a restore. Ends all leases and pauses all hooks, so that a test copy of
+/// the store does not call real receivers.
 pub(crate) fn begin_new_life<V: View>(state: &mut Overlay<V>, space: SpaceId) -> Result<(), Fatal> {
     for kind in [QueueKind::Group, QueueKind::Hook] {
         for (queue, mut row) in all(&Reader { view: &*state, space }, kind)? {
@@ -307,6 +309,6 @@ pub(crate) fn check_within<T: PartialOrd + std::fmt::Display>(
     if allowed.contains(&value) {
         return Ok(());
     }
-    let detail = format!("{what} is {} to {}, not {value}", allowed.start(), allowed.end());
+    let detail = format!("{what} must be {} to {}, got {value}", allowed.start(), allowed.end());
     Err(Rejection::new(Code::BadRequest, detail))
 }

@@ -1,4 +1,5 @@
-//! Which bytes the nodes must keep beside the log. A content is kept once, however many files have it.
+//! Tracks the file contents that nodes must store outside the log. Each content is stored once, however many files
+//! share it.
 
 use std::fmt;
 use std::str::FromStr;
@@ -13,7 +14,7 @@ use crate::rejection::Fatal;
 use crate::rows::Row;
 use crate::view::View;
 
-/// SHA-256 of a content. Written in lower-case hex.
+/// The SHA-256 of a file's content. Formatted as lower-case hex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct Digest(pub [u8; 32]);
 
@@ -25,9 +26,9 @@ pub struct Content {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ContentRow {
-    /// The change with which it became kept.
+    /// The revision that added the content.
     since: Revision,
-    /// How many files have it.
+    /// The number of files with this content.
     files: u64,
 }
 
@@ -36,12 +37,12 @@ pub struct KeptRow {
     content: Content,
 }
 
-/// Whether a file has this content.
+/// Returns whether any file has this content.
 pub fn is_kept<V: View + ?Sized>(view: &V, space: SpaceId, digest: Digest) -> Result<bool, Fatal> {
     Ok(Reader { view, space }.row(at::Content { digest })?.is_some())
 }
 
-/// The contents that are kept now and became so after the revision: each once, oldest first. No two share a revision.
+/// Returns the stored contents that were added after a revision, oldest first. Each has a different revision.
 pub fn after<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
@@ -56,14 +57,14 @@ pub fn after<V: View + ?Sized>(
         .collect()
 }
 
-/// The last revision that [`after`] gives. None: no content is kept.
+/// Returns the last revision that [`after`] would list, or `None` if no content is stored.
 pub fn newest<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
     let range = Group::all::<at::Kept>().range(space);
     let last = view.scan(&range.start, &range.end, true, 1)?.pop();
     last.map(|(key, _)| Ok(at::Kept::decode(&key)?.since)).transpose()
 }
 
-/// One more file has the content. At most once in a command.
+/// Adds a reference from a file to the content. Call it at most once per command.
 pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, content: Content) -> Result<(), Fatal> {
     let (digest, since) = (content.digest, context.rev);
     let mut row = context
@@ -78,7 +79,7 @@ pub(crate) fn keep<V: View>(context: &mut Context<'_, V>, content: Content) -> R
     Ok(())
 }
 
-/// A file that had it is gone.
+/// Removes a file's reference to the content. Deletes the content's rows with the last reference.
 pub(crate) fn release<V: View>(context: &mut Context<'_, V>, digest: Digest) -> Result<(), Fatal> {
     let mut row = context.read().must(at::Content { digest })?;
     row.files -= 1;
@@ -109,7 +110,7 @@ impl FromStr for Digest {
     }
 }
 
-/// Only lower case, so that a value has one spelling.
+/// Parses hex digits. Accepts only lower case, so that each value has one spelling.
 pub(crate) fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let digit = |letter: u8| match letter {
         b'0'..=b'9' => Some(letter - b'0'),

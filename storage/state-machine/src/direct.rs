@@ -1,4 +1,4 @@
-//! The one direct room of two people.
+//! Finds or creates the direct room of two users.
 
 use bincode::{Decode, Encode};
 
@@ -16,22 +16,22 @@ use crate::version::MODERATION;
 use crate::view::View;
 use crate::{blocks, names};
 
-/// Of two people, whoever has the lower id first.
+/// The direct room of two users. The key has the lower user id first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct DirectRow {
     room: RoomId,
 }
 
-/// Answers the direct room of the caller and another user, and makes it if there is none.
+/// Returns the direct room of the caller and another user, and creates it if there is none.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OpenDirect {
     pub user: String,
 }
 
-/// Such names are for these rooms.
+/// The prefix of the names that the server generates for direct rooms.
 const NAME_BEGIN: &str = "direct:";
 
-/// Whether the server gives such names itself.
+/// Returns whether a room name is reserved for the direct rooms that the server creates.
 pub(crate) fn is_reserved(name: &str) -> bool {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let parts = name.strip_prefix(NAME_BEGIN).map(|rest| rest.split(':').all(is_number));
@@ -61,7 +61,7 @@ impl Rules for OpenDirect {
         };
         let is_noted = noted.is_some();
         let found = match noted {
-            // One that was made by name, the oldest.
+            // Fall back to the oldest direct room that the two users created with an explicit name.
             None if user != other => oldest(&read, (user, &context.who.name), &named)?,
             noted => noted,
         };
@@ -101,7 +101,7 @@ impl Rules for OpenDirect {
     }
 }
 
-/// The room, if both are in it.
+/// Returns the room if both users are members of it.
 fn shared<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -158,7 +158,7 @@ impl Again for OpenDirect {
         }
     }
 
-    /// As the room is now.
+    /// Returns the room in its current state.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<DirectRoom, Stop> {
         let (id, rev, created) = match kept {
             Decided::RoomCreated { id, rev, .. } => (id, rev, true),

@@ -1,4 +1,4 @@
-//! Rooms that anybody may join.
+//! The directory of rooms that any user may join.
 
 use crate::entity::Room;
 use crate::keys::{Group, Place, at};
@@ -7,16 +7,16 @@ use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::rows::{RoomNameRow, Row};
 use crate::view::successor;
 
-/// Rooms that one question looks at. There may be more behind a page that is not full.
+/// The maximum number of rooms that one query scans. A page that is not full may therefore have a next page.
 const LOOKED_AT_MAX: usize = 20_000;
-/// At a time.
+/// The number of rooms read per scan.
 const AT_ONCE: usize = 1000;
 const WANTED_BYTES_MAX: usize = 256;
 
-/// By name. For every user.
+/// Searches the rooms that any user may join. Results are ordered by name. For all users.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FindRooms {
-    /// Stands in the name or the title, whatever its case.
+    /// The text to find in a room's name or title, ignoring case.
     pub wanted: String,
     pub after: Option<String>,
     pub limit: u32,
@@ -31,7 +31,7 @@ impl Ask for FindRooms {
 
     fn check(&self) -> Result<(), Rejection> {
         if self.wanted.len() > WANTED_BYTES_MAX {
-            let detail = format!("q has at most {WANTED_BYTES_MAX} bytes");
+            let detail = format!("q must be at most {WANTED_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         check_limit(self.limit)

@@ -1,8 +1,8 @@
-//! Messages in motion: edited and redacted.
+//! Editing and redacting messages.
 //!
-//! For conditions the entity is the message. The room's rev stays: neither its last_seq nor anything else that
-//! the room shows changes, and a send that is conditional on the room does not fail because somebody elsewhere
-//! in it mends a typo. Nor does the message's head change, by which searches find it, nor its seq.
+//! Conditions such as `If-Match` refer to the message. The room's revision stays the same, because none of the room's
+//! fields change. A send that is conditional on the room therefore does not fail when another user fixes a typo. The
+//! message's seq and its head, which searches use, do not change either.
 
 use bincode::{Decode, Encode};
 
@@ -22,13 +22,13 @@ use crate::version::{LOCKS_SESSIONS_EDITS, RECEIPTS};
 use crate::view::View;
 use crate::{blocks, fields, files, mentions, names};
 
-/// Another text for a message; the earlier one stays readable among its revisions.
+/// Replaces a message's text. The earlier text stays readable in the message's revisions.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct EditMessage {
     pub room: String,
     pub seq: Seq,
     pub text: String,
-    /// Whom it calls from now on. None: as before.
+    /// The message's new mentions. `None` leaves them unchanged.
     pub mentions: Since<4, Option<Mentions>>,
 }
 
@@ -58,7 +58,7 @@ impl Again for EditMessage {
         Decided::MessageEdited { rev: message.rev }
     }
 
-    /// As the message is now: what it was is not kept.
+    /// Returns the message in its current state, because the original response is not stored.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Box<Message>, Stop> {
         let Decided::MessageEdited { rev } = kept else {
             return Err(Refusal::KeyUsed.into());
@@ -74,8 +74,8 @@ impl Again for EditMessage {
     }
 }
 
-/// Takes a message's content away: text, attributes and files, and its earlier texts. What stays says that somebody
-/// said something here, and keeps its client id from being used again.
+/// Removes a message's text, attributes, files and earlier texts. The remaining row shows that a message was sent, and
+/// prevents the reuse of its client id.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RedactMessage {
     pub room: String,
@@ -98,7 +98,7 @@ impl Rules for RedactMessage {
     }
 }
 
-/// A message's earlier texts, oldest first; the present one is in the message. For whoever may read the message.
+/// Lists a message's earlier texts, oldest first, without the current text. For anyone who may read the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListRevisions {
     pub room: String,
@@ -137,7 +137,7 @@ impl Ask for ListRevisions {
     }
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn edit<V: View>(context: &mut Context<'_, V>, command: EditMessage) -> Result<Done<Box<Message>>, Stop> {
     let EditMessage {
@@ -233,7 +233,8 @@ fn redact<V: View>(context: &mut Context<'_, V>, room_name: &str, seq: Seq) -> R
     Ok(Done::new(Deleted))
 }
 
-/// How many earlier texts an edited message has: its last one says it, so that they need not be counted.
+/// Returns the number of earlier texts of an edited message. The newest one stores that number, so they need not be
+/// counted.
 fn last_number<V: View>(context: &Context<'_, V>, room: RoomId, seq: Seq) -> Result<u32, Fatal> {
     let range = Group::of::<at::MessageRevision>((room, seq)).range(context.space);
     let last = context.state.scan(&range.start, &range.end, true, 1)?;

@@ -1,9 +1,11 @@
-//! Elections: of the candidates that live, the one that came first leads.
+//! Elections. The live candidate that registered first is the leader.
 //!
-//! - A leader's token is made of the revision in which it began to lead, as a lock's is, and `If-Lock` accepts it.
-//! - A renewal that says nothing new takes no revision and wakes nobody.
-//! - A candidate whose time is over is none, swept or not. The next one leads from the entry that removes it.
-//! - An election is forgotten with its last candidate.
+//! - A leader's token is derived from the revision in which it became leader, like a lock's token. `If-Lock` accepts
+//!   it.
+//! - A renewal with unchanged data takes no revision and wakes no watchers.
+//! - An expired candidate no longer counts, even before it is swept. The next candidate becomes leader in the entry
+//!   that removes the expired one.
+//! - An election is deleted with its last candidate.
 
 use bincode::{Decode, Encode};
 
@@ -22,9 +24,10 @@ use crate::version::BUS;
 use crate::view::View;
 use crate::{fields, names};
 
-/// Of one election: each answer has them all. At the bound a new one is refused as rate limited.
+/// The maximum number of candidates in one election, because every response lists them all. Further ones are refused as
+/// rate limited.
 pub const CANDIDATES_MAX: u32 = 100;
-/// Of all elections, with the same refusal.
+/// The maximum number of candidates in all elections together. Further ones are refused as rate limited.
 pub const ALL_CANDIDATES_MAX: u32 = 100_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -33,12 +36,13 @@ pub struct Election {
     /// The election has not changed after this revision. Watch [`Topic::election`] to wait for a later one.
     pub rev: Revision,
     pub leader: Option<Leader>,
-    /// In the order in which they came.
+    /// The live candidates, in the order in which they registered.
     pub candidates: Vec<Candidate>,
 }
 
 impl Election {
-    /// Without the data of the other candidates. Every node holds the answers to thousands of renewals at once.
+    /// Removes the data of all candidates except `id`. This saves memory, because every node holds the responses to
+    /// thousands of renewals at once.
     fn answer_to(mut self, id: &str) -> Self {
         let others = self.candidates.iter_mut().filter(|candidate| candidate.id != id);
         others.for_each(|other| other.data = None);
@@ -65,35 +69,35 @@ pub struct Candidate {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ElectionsRow {
     candidates: u32,
-    /// When an election last lost its last candidate. An election without a row has not changed since.
+    /// The last revision that deleted an election. An election without a row has not changed since then.
     emptied: Revision,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ElectionRow {
-    /// The change that made the election: its candidates lie under it.
+    /// The revision that created the election. It is the key prefix of the election's candidates.
     began: Revision,
     rev: Revision,
-    /// The change with which the leader became a candidate. No candidate came before.
+    /// The revision in which the leader registered. All other candidates registered later.
     leader: Revision,
     token: FencingToken,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CandidateRow {
-    /// Its name: the queue of expiry knows only numbers.
+    /// The election's name. It is stored here because the expiry queue holds only numbers.
     election: String,
     caller: UserId,
     shown: Candidate,
 }
 
-/// Becomes a candidate, or stays one.
+/// Registers a candidate, or renews its ttl.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutCandidate {
     pub election: String,
     pub id: String,
     pub ttl_ms: u64,
-    /// A JSON value as text, for those who look at the election.
+    /// A JSON value as text, which readers of the election can see.
     pub data: Option<String>,
 }
 
@@ -101,7 +105,7 @@ impl Rules for PutCandidate {
     const TRAITS: Traits = Traits {
         since: BUS,
         long: false,
-        // Mostly a renewal: a full disk must not depose the leaders.
+        // This is usually a renewal, and a full disk must not make leaders lose their elections.
         frees_space: true,
     };
 
@@ -141,7 +145,7 @@ impl Again for PutCandidate {
         Decided::Changed
     }
 
-    /// As the election is now: a candidate must not hear that it leads when it no longer does.
+    /// Returns the election's current state, so that a former leader is not told that it still leads.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Election, Stop> {
         if kept != Decided::Changed {
             return Err(Refusal::KeyUsed.into());
@@ -153,7 +157,7 @@ impl Again for PutCandidate {
     }
 }
 
-/// Withdraws a candidate. If it led, the next one leads from this entry on.
+/// Withdraws a candidate. If it was the leader, the next candidate becomes leader in the same entry.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DeleteCandidate {
     pub election: String,
@@ -186,7 +190,7 @@ impl Rules for DeleteCandidate {
     }
 }
 
-/// An unknown election has no candidates.
+/// Reads an election. An unknown name yields an election without candidates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetElection {
     pub election: String,
@@ -208,7 +212,7 @@ impl Ask for GetElection {
     }
 }
 
-/// Whether the election has a leader with this token.
+/// Returns whether the election has a live leader with this token.
 pub(crate) fn is_led_with<V: View + ?Sized>(
     read: &Reader<'_, V>,
     name: &str,
@@ -223,7 +227,7 @@ pub(crate) fn is_led_with<V: View + ?Sized>(
     Ok(!leader.shown.ttl.is_over(now_ms))
 }
 
-/// The time of a candidate is over. It may have gone with another one in the same sweep.
+/// Removes an expired candidate. The same sweep may already have removed it together with another candidate.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, key: at::Candidate) -> Result<(), Stop> {
     let Some(candidate) = context.read().row(key)? else {
         return Ok(());
@@ -233,15 +237,15 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, key: at::Candidate) 
     race.save(context)
 }
 
-/// An election while a command works on it.
+/// An election loaded into memory while a command works on it.
 struct Race {
     name: String,
     row: Option<ElectionRow>,
-    /// In the order in which they came.
+    /// The candidates, in the order in which they registered.
     candidates: Vec<(at::Candidate, CandidateRow)>,
-    /// How many there were when it was read.
+    /// The number of candidates when the election was loaded.
     counted: usize,
-    /// Somebody who looks would see a difference.
+    /// Whether the election has changed in a way that readers can see.
     changed: bool,
 }
 
@@ -266,7 +270,8 @@ impl Race {
         })
     }
 
-    /// The place of a candidate that the caller may renew or withdraw; none if there is no such candidate.
+    /// Returns the index of a candidate, or `None` if it does not exist. Refuses a caller who may not renew or withdraw
+    /// it.
     fn own(&self, who: &Who, id: &str) -> Result<Option<usize>, Stop> {
         let place = self.candidates.iter().position(|(_, row)| row.shown.id == id);
         if place.is_some_and(|place| !who.is_admin() && self.candidates[place].1.caller != who.id) {
@@ -332,7 +337,7 @@ impl Race {
         }
     }
 
-    /// If something has changed: lets the first candidate lead, and tells of it.
+    /// If the election has changed, makes the first candidate the leader, stores the election and notifies watchers.
     fn save<V: View>(&mut self, context: &mut Context<'_, V>) -> Result<(), Stop> {
         if !self.changed {
             return Ok(());

@@ -1,19 +1,19 @@
-//! What apply and query hand out: users, rooms, members and messages, with names resolved.
-//! How they are stored is private to `apply` (versioned rows, ids instead of names).
+//! The types that commands and queries return: users, rooms, members and messages, with names resolved. The stored form
+//! (versioned rows, with ids instead of names) is private to this crate.
 
 use bincode::{Decode, Encode};
 
 use crate::codec::Since;
 use crate::ids::{FencingToken, Revision, RoomId, Seq, UserId};
 
-/// What somebody may do in the whole store. Tags are never reused.
+/// A user's role in the whole store. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub enum UserRole {
     #[default]
     User,
-    /// A program, such as a bot. It may do what any user may, and use the bus.
+    /// A program, such as a bot. It has a user's rights and may also use the bus.
     Service,
-    /// Whatever root may do.
+    /// An administrator, who has the same rights as root.
     Admin,
 }
 
@@ -23,18 +23,18 @@ pub struct User {
     pub id: UserId,
     pub display_name: String,
     pub email: Option<String>,
-    /// A JSON object as text, or none.
+    /// A JSON object as text.
     pub attributes: Option<String>,
-    /// Milliseconds since the epoch, by the leader's wall clock: for showing only.
+    /// Milliseconds since the Unix epoch, by the leader's wall clock. For display only.
     pub created_at_ms: u64,
     pub rev: Revision,
     pub role: Since<4, UserRole>,
-    /// Where his picture is.
+    /// The user's picture: a URL or a file id.
     pub avatar: Since<4, Option<String>>,
 }
 
 impl UserRole {
-    /// As the contract calls it.
+    /// Returns the role's name in the API.
     pub fn word(self) -> &'static str {
         match self {
             UserRole::User => "user",
@@ -57,17 +57,17 @@ pub struct Room {
     pub id: RoomId,
     pub kind: RoomKind,
     pub title: Option<String>,
-    /// A JSON object as text, or none.
+    /// A JSON object as text.
     pub attributes: Option<String>,
     pub created_at_ms: u64,
     /// A user's name, or `root`.
     pub created_by: String,
-    /// The first seq that is kept; 0 while the room is empty.
+    /// The seq of the oldest retained message, or 0 while the room is empty.
     pub first_seq: Seq,
     pub last_seq: Seq,
     pub member_count: u64,
     pub rev: Revision,
-    /// None: as the kind says.
+    /// Who may join. `None` means the default for the room's kind.
     pub join: Since<4, Option<Join>>,
     pub retention: Since<4, Option<Retention>>,
 }
@@ -76,20 +76,20 @@ pub struct Room {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Join {
     Open,
-    /// Whoever is invited.
+    /// Only invited users.
     Invite,
 }
 
-/// What is kept of a room's messages: those that neither bound removes.
+/// Limits on the messages that a room keeps. A message is removed when it exceeds either limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct Retention {
-    /// On the replicated clock.
+    /// The maximum age of a message, on the replicated clock.
     pub age_ms: Option<u64>,
-    /// The newest.
+    /// The maximum number of messages. The newest ones are kept.
     pub messages: Option<u64>,
 }
 
-/// Tags are never reused, so a new role goes to the end whatever it may do: see [`Role::rank`].
+/// A member's role in a room. Tags are never reused, so add a new role at the end and order it with [`Role::rank`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Role {
     Member,
@@ -98,7 +98,7 @@ pub enum Role {
 }
 
 impl Role {
-    /// Who has a higher rank may do more.
+    /// Returns the role's rank. A higher rank has more rights.
     pub fn rank(self) -> u8 {
         match self {
             Role::Member => 10,
@@ -107,7 +107,7 @@ impl Role {
         }
     }
 
-    /// As the API writes it.
+    /// Returns the role's name in the API.
     pub fn word(self) -> &'static str {
         match self {
             Role::Member => "member",
@@ -132,7 +132,7 @@ pub struct Message {
     pub room: String,
     pub seq: Seq,
     pub rev: Revision,
-    /// A user's name, or `root`. A deleted user's messages keep the name he had.
+    /// A user's name, or `root`. The messages of a deleted user keep that user's name.
     pub sender: String,
     pub sent_at_ms: u64,
     pub kind: String,
@@ -140,23 +140,24 @@ pub struct Message {
     pub text: Option<String>,
     pub client_id: Option<String>,
     pub reply_to: Option<Seq>,
-    /// A JSON object as text, or none.
+    /// A JSON object as text.
     pub attributes: Option<String>,
     pub edited_at_ms: Option<u64>,
     pub redacted_at_ms: Option<u64>,
-    /// Who the sender is, whoever has his name now. None: another node answered, below cluster version 4.
+    /// The sender's id, which stays valid if the name passes to another user. `None` if the response came from another
+    /// node while the cluster version is below 4.
     pub sender_id: Since<4, Option<UserId>>,
-    /// The message that it answers in a thread of its own.
+    /// The root message of the thread that this message replies in.
     pub thread: Since<4, Option<Seq>>,
-    /// Whom it calls: see [`crate::Mentions::of_text`].
+    /// The mentioned users. See [`crate::Mentions::of_text`].
     pub mentions: Since<4, Option<String>>,
-    /// How many messages of the room count as unread, up to this one.
+    /// The running total of the room's messages that count as unread, up to and including this one.
     pub count: Since<4, u64>,
-    /// See [`crate::files::unpack`].
+    /// The attached files in packed form. See [`crate::files::unpack`].
     pub files: Since<4, Vec<u8>>,
 }
 
-/// A message as it lies somewhere else, in the state or in a [`Message`].
+/// A message that borrows its fields from the state or from a [`Message`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MessageRef<'a> {
     pub room: &'a str,
@@ -230,21 +231,21 @@ impl Message {
 /// An earlier text of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct MessageRevision {
-    /// The change that brought the text.
+    /// The revision that set this text.
     pub rev: Revision,
     pub text: String,
-    /// When it was sent, or edited to be this.
+    /// The time of the send or edit that set this text.
     pub at_ms: u64,
 }
 
-/// A lock as it is shown. Times are those of the replicated clock.
+/// A lock as queries return it. Its times are on the replicated clock.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Lock {
     pub lock: String,
     pub holder: Option<LockHolder>,
-    /// First come, first served; at most [`crate::limits::LOCK_WAITERS_SHOWN_MAX`] of them.
+    /// The waiters in order of arrival, at most [`crate::limits::LOCK_WAITERS_SHOWN_MAX`] of them.
     pub queue: Vec<LockWaiter>,
-    /// How many wait, shown or not.
+    /// The total number of waiters, including those not listed in `queue`.
     pub waiters: u32,
     pub last_token: FencingToken,
     pub rev: Revision,
@@ -262,11 +263,11 @@ pub struct LockHolder {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LockWaiter {
     pub owner: String,
-    /// Since when.
+    /// The time at which the wait began.
     pub asked_ms: u64,
 }
 
-/// What became of somebody who waits for a lock.
+/// The status of a wait for a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum LockWait {
     Waiting,
@@ -274,6 +275,6 @@ pub enum LockWait {
         token: FencingToken,
         expires_ms: u64,
     },
-    /// His time was over, he was given up, or what he was granted is gone again.
+    /// The wait timed out or was abandoned, or the lock was granted and has since been lost or released.
     Over,
 }

@@ -1,5 +1,5 @@
-//! What a committed change tells the watchers of a room. Content lives once, in the message row:
-//! events carry references.
+//! The events that a committed change sends to a room's watchers. Events carry only references. The content is stored
+//! once, in the message row.
 
 use bincode::{Decode, Encode};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -17,27 +17,27 @@ pub struct Event {
     pub body: EventBody,
 }
 
-/// Tags are never reused.
+/// What happened in a room. Tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum EventBody {
     /// Messages first..=last were sent.
     Messages { first: Seq, last: Seq },
-    /// A member came, went (`role` none) or changed his role.
+    /// A member joined, left (`role` is `None`) or got a new role.
     Member {
         user: String,
         role: Option<crate::entity::Role>,
     },
     /// The room was created or its title or attributes changed.
     Room,
-    /// The room is gone; its stream ends.
+    /// The room was deleted, which ends its stream.
     RoomDeleted,
-    /// The message has another text.
+    /// The message was edited.
     Edited { seq: Seq },
-    /// The message's content is gone.
+    /// The message was redacted.
     Redacted { seq: Seq },
-    /// The message is among those that the room shows to everybody first, or no longer.
+    /// The message was pinned or unpinned.
     Pin { seq: Seq, pinned: bool },
-    /// The user has put a reaction to the message, or taken it away; so many have it now.
+    /// The user added (`there` is true) or removed a reaction. `count` is the new number of users with this reaction.
     Reaction {
         seq: Seq,
         key: String,
@@ -45,17 +45,17 @@ pub enum EventBody {
         count: u64,
         there: bool,
     },
-    /// A member has another name.
+    /// A member was renamed.
     Renamed {
         user: String,
         from: String,
         role: crate::entity::Role,
     },
-    /// The user may not come into the room any more, and is no member; or he may again.
+    /// The user was banned and is no longer a member, or the ban was lifted.
     Banned { user: String, banned: bool },
 }
 
-/// A field of an event as it is told.
+/// The value of one field of a rendered event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fact<'a> {
     Text(&'a str),
@@ -64,7 +64,7 @@ pub enum Fact<'a> {
 }
 
 impl EventBody {
-    /// The message that it is about, if it is about one that was there before.
+    /// Returns the seq of the existing message that the event refers to, if any.
     pub(crate) fn seq(&self) -> Option<Seq> {
         match self {
             Self::Edited { seq } | Self::Redacted { seq } | Self::Pin { seq, .. } | Self::Reaction { seq, .. } => {
@@ -81,7 +81,7 @@ impl EventBody {
 }
 
 impl Event {
-    /// What the journal says of it.
+    /// Returns the event's representation in the journal.
     pub(crate) fn touched(&self) -> Touched {
         let room = self.room;
         match self.body {
@@ -100,8 +100,8 @@ impl Event {
 }
 
 impl EventBody {
-    /// The event of a room's stream, by its name and what it says beside room and revision. None for messages and what
-    /// becomes of them: those are told with the message.
+    /// Returns the event's name and fields in a room's stream, without the room and revision. Returns `None` for sends,
+    /// edits and redactions, which are rendered from the message itself.
     pub fn told(&self) -> Option<(&'static str, Vec<(&'static str, Fact<'_>)>)> {
         match self {
             EventBody::Messages { .. } | EventBody::Edited { .. } | EventBody::Redacted { .. } => None,
@@ -147,35 +147,38 @@ impl EventBody {
         }
     }
 
-    /// Whether a message is shown otherwise since.
+    /// Returns whether the event changes how a message is rendered.
     pub(crate) fn rewrites(&self) -> bool {
         matches!(self, EventBody::Edited { .. } | EventBody::Redacted { .. })
     }
 }
 
-/// What somebody on a node can wait for. Named by a command's outcome on every node, never stored or sent.
+/// Something that a watcher on a node can wait for. Every node derives topics from a command's outcome. They are never
+/// stored or sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Topic {
     /// Something in the room may have changed.
     Room(RoomId),
-    /// The lock has another holder, or none, or somebody no longer waits for it.
+    /// The lock's holders changed, or a waiter left its queue.
     Lock(LockId),
     /// The session has ended.
     Session(TokenHash),
-    /// Anything at all, for those who follow the journal.
+    /// Any change at all, for followers of the journal.
     Journal,
-    /// What has a name and need not exist yet, by a hash of it. Two names of one hash only wake each other's watchers.
+    /// A named object that need not exist yet, by the hash of its name. A hash collision only causes extra wake-ups.
     Named(u64),
-    /// A hook was made, changed, paused or deleted.
+    /// A hook was created, changed, paused or deleted.
     Hooks,
-    /// The change feed has a change of this kind: in the room, or with none anywhere. See [`crate::changes::Follower`].
+    /// The change feed has a change of this kind in the given room, or anywhere if the room is `None`. See
+    /// [`crate::changes::Follower`].
     Changes(Option<RoomId>, ChangeKind),
-    /// A revision with this remainder was made. It wakes a follower of the feed once in so many changes.
+    /// A revision was created whose number has this remainder modulo `WAKE_EVERY`. This wakes followers of the feed
+    /// periodically.
     Remainder(u64),
 }
 
 impl Topic {
-    /// Anything that the lock of this name shows.
+    /// Returns the topic for any visible change of the named lock.
     pub fn lock(name: &str) -> Self {
         Self::named("lock", name)
     }
@@ -188,7 +191,7 @@ impl Topic {
         Self::named("service", name)
     }
 
-    /// The settings or the deliveries of a group or a hook.
+    /// Returns the topic for the settings and deliveries of a group or a hook.
     pub(crate) fn queue(queue: &Queue) -> Self {
         Self::named(queue.kind.word(), &queue.name)
     }

@@ -1,7 +1,8 @@
-//! What the other fields of requests may hold. The API checks them before anything is proposed;
-//! apply checks them again, because a command may come from another node or another version.
-//! What is wrong in itself is a `BadRequest`; what is too long is `TooLarge` where it is content
-//! (text, attributes) and `BadRequest` where it is a label.
+//! Validation of request fields other than names. The API checks them before it proposes a command. Apply checks them
+//! again, because a command may come from another node or version.
+//!
+//! A malformed value is a `BadRequest`. A value that is too long is `TooLarge` for content (text, attributes) and
+//! `BadRequest` for a label.
 
 use crate::command::Patch;
 use crate::files::FileId;
@@ -21,17 +22,17 @@ fn bad(detail: impl Into<String>) -> Rejection {
 pub(crate) fn label(what: &str, value: &str, bytes_max: usize) -> Result<(), Rejection> {
     if value.len() > bytes_max {
         return Err(bad(format!(
-            "{what} has at most {bytes_max} bytes, this one has {}",
+            "{what} must be at most {bytes_max} bytes, got {}",
             value.len()
         )));
     }
     if value.chars().any(char::is_control) {
-        return Err(bad(format!("{what} has no control characters")));
+        return Err(bad(format!("{what} must not contain control characters")));
     }
     Ok(())
 }
 
-/// Checks a field that need not be there.
+/// Checks an optional field if it is present.
 pub(crate) fn optional(
     value: &Option<String>,
     check: impl FnOnce(&str) -> Result<(), Rejection>,
@@ -39,7 +40,7 @@ pub(crate) fn optional(
     value.as_deref().map_or(Ok(()), check)
 }
 
-/// Checks what a patch sets.
+/// Checks the value that a patch sets, if any.
 pub(crate) fn patched(
     patch: &Patch<String>,
     check: impl FnOnce(&str) -> Result<(), Rejection>,
@@ -64,15 +65,15 @@ pub(crate) fn make_canonical_patch(attributes: &mut Patch<String>) -> Result<(),
     Ok(())
 }
 
-/// An argon2id hash, which the node made.
+/// Checks the length of an argon2id hash, which a node has computed.
 pub(crate) fn password_hash(value: &str) -> Result<(), Rejection> {
     if value.is_empty() || value.len() > PASSWORD_HASH_BYTES_MAX {
-        return Err(bad("password: not a hash"));
+        return Err(bad("password: the hash is empty or too long"));
     }
     Ok(())
 }
 
-/// 1–256 bytes without control characters.
+/// Checks for 1–256 bytes without control characters.
 pub fn display_name(value: &str) -> Result<(), Rejection> {
     if value.is_empty() {
         return Err(bad("display_name must not be empty"));
@@ -80,92 +81,92 @@ pub fn display_name(value: &str) -> Result<(), Rejection> {
     label("display_name", value, DISPLAY_NAME_BYTES_MAX)
 }
 
-/// Something on both sides of an `@`, without white space: whether mail arrives, only mail can tell.
+/// Checks only for text on both sides of an `@`, and no white space. Only sending mail could verify an address.
 pub fn email(value: &str) -> Result<(), Rejection> {
     label("email", value, EMAIL_BYTES_MAX)?;
     let parts = value
         .rsplit_once('@')
         .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
     if !parts || value.chars().any(char::is_whitespace) {
-        return Err(bad("email is not an address"));
+        return Err(bad("email is not a valid e-mail address"));
     }
     Ok(())
 }
 
-/// An address of the web, which nodes never ask for.
+/// Checks for an `https://` URL. Nodes never fetch it.
 pub fn avatar(value: &str) -> Result<(), Rejection> {
     label("avatar", value, AVATAR_BYTES_MAX)?;
     let rest = value.strip_prefix("https://").unwrap_or_default();
     if rest.is_empty() || !rest.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(bad("avatar is not an https:// address in visible ASCII characters"));
+        return Err(bad("avatar must be an https:// URL of visible ASCII characters"));
     }
     Ok(())
 }
 
-/// The same, or a file's id.
+/// Checks for an `https://` URL or a file id.
 pub fn avatar_or_file(value: &str) -> Result<(), Rejection> {
     value.parse::<FileId>().map(drop).or_else(|_| avatar(value))
 }
 
-/// 1–255 bytes without control characters, and no path: programs save files under it.
+/// Checks for 1–255 bytes without control characters. Rejects paths, because clients save files under this name.
 pub fn file_name(value: &str) -> Result<(), Rejection> {
     if matches!(value, "" | "." | "..") || value.contains(['/', '\\']) {
-        return Err(bad("name must be a file's name, without folders"));
+        return Err(bad("name must be a file name, not a path"));
     }
     label("name", value, 255)
 }
 
-/// At most 255 bytes without control characters.
+/// Checks for at most 255 bytes without control characters.
 pub(crate) fn media_type(value: &str) -> Result<(), Rejection> {
     label("type", value, 255)
 }
 
-/// At most 1024 bytes without control characters.
+/// Checks for at most 1024 bytes without control characters.
 pub fn title(value: &str) -> Result<(), Rejection> {
     label("title", value, TITLE_BYTES_MAX)
 }
 
-/// Why somebody did something: a few lines of text.
+/// Checks the reason given for an action, such as a ban. It has the same limits as a title.
 pub fn reason(value: &str) -> Result<(), Rejection> {
     label("reason", value, TITLE_BYTES_MAX)
 }
 
-/// A name of at most 64 bytes.
+/// Checks for a name of at most 64 bytes.
 pub fn kind(value: &str) -> Result<(), Rejection> {
     names::check_length("kind", value, KIND_BYTES_MAX)
 }
 
-/// 1–128 bytes of any UTF-8.
+/// Checks for 1–128 bytes of any UTF-8.
 pub fn client_id(value: &str) -> Result<(), Rejection> {
     if value.is_empty() || value.len() > KEY_BYTES_MAX {
         return Err(bad(format!(
-            "client_id has 1 to {KEY_BYTES_MAX} bytes, this one has {}",
+            "client_id must be 1 to {KEY_BYTES_MAX} bytes, got {}",
             value.len()
         )));
     }
     Ok(())
 }
 
-/// 1–128 visible ASCII characters.
+/// Checks for 1–128 visible ASCII characters.
 pub fn idempotency_key(value: &str) -> Result<(), Rejection> {
     if value.is_empty() || value.len() > KEY_BYTES_MAX || !value.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(bad(format!(
-            "Idempotency-Key has 1 to {KEY_BYTES_MAX} visible ASCII characters"
+            "Idempotency-Key must be 1 to {KEY_BYTES_MAX} visible ASCII characters"
         )));
     }
     Ok(())
 }
 
-/// At most 64 KiB; control characters are allowed.
+/// Checks for at most 64 KiB. Control characters are allowed.
 pub fn text(value: &str) -> Result<(), Rejection> {
     if value.len() > TEXT_BYTES_MAX {
-        let detail = format!("text has at most {TEXT_BYTES_MAX} bytes, this one has {}", value.len());
+        let detail = format!("text must be at most {TEXT_BYTES_MAX} bytes, got {}", value.len());
         return Err(Rejection::new(Code::TooLarge, detail));
     }
     Ok(())
 }
 
-/// A time that RFC 3339 can write.
+/// Checks that RFC 3339 can represent the time.
 pub fn sent_at_ms(value: u64) -> Result<(), Rejection> {
     if value > TIME_MS_MAX {
         return Err(bad("sent_at is after the year 9999"));
@@ -173,7 +174,7 @@ pub fn sent_at_ms(value: u64) -> Result<(), Rejection> {
     Ok(())
 }
 
-/// 1–128 bytes without control characters.
+/// Checks for 1–128 bytes without control characters.
 pub fn lock_owner(value: &str) -> Result<(), Rejection> {
     if value.is_empty() {
         return Err(bad("owner must not be empty"));
@@ -197,10 +198,10 @@ pub(crate) fn range(what: &str, value: u64, min: u64, max: u64) -> Result<(), Re
     if (min..=max).contains(&value) {
         return Ok(());
     }
-    Err(bad(format!("{what} is from {min} to {max}, this one is {value}")))
+    Err(bad(format!("{what} must be {min} to {max}, got {value}")))
 }
 
-/// 1–128 bytes without control characters.
+/// Checks for 1–128 bytes without control characters.
 pub fn device(value: &str) -> Result<(), Rejection> {
     if value.is_empty() {
         return Err(bad("device must not be empty"));
@@ -208,7 +209,7 @@ pub fn device(value: &str) -> Result<(), Rejection> {
     label("device", value, DEVICE_BYTES_MAX)
 }
 
-/// Who signs tokens: 1–512 bytes without control characters, mostly a URL.
+/// Checks a token's issuer, usually a URL: 1–512 bytes without control characters.
 pub fn issuer(value: &str) -> Result<(), Rejection> {
     if value.is_empty() {
         return Err(bad("issuer must not be empty"));
@@ -216,7 +217,7 @@ pub fn issuer(value: &str) -> Result<(), Rejection> {
     label("issuer", value, ISSUER_BYTES_MAX)
 }
 
-/// Whom an issuer means: 1–255 bytes without control characters.
+/// Checks a user's id at an issuer: 1–255 bytes without control characters.
 pub fn subject(value: &str) -> Result<(), Rejection> {
     if value.is_empty() {
         return Err(bad("subject must not be empty"));
@@ -224,32 +225,32 @@ pub fn subject(value: &str) -> Result<(), Rejection> {
     label("subject", value, SUBJECT_BYTES_MAX)
 }
 
-/// The canonical text of a JSON value of at most 4 KiB that is not null.
+/// Returns the canonical text of a JSON value, which must not be null or longer than 4 KiB.
 pub(crate) fn canonical_lock_data(value: &str) -> Result<String, Rejection> {
     let text = crate::attributes::canonical_value(value).map_err(|reason| bad(format!("data: {reason}")))?;
     if text.len() > LOCK_DATA_BYTES_MAX {
-        let detail = format!("data has at most {LOCK_DATA_BYTES_MAX} bytes, this has {}", text.len());
+        let detail = format!("data must be at most {LOCK_DATA_BYTES_MAX} bytes, got {}", text.len());
         return Err(Rejection::new(Code::TooLarge, detail));
     }
     Ok(text)
 }
 
-/// What a holder says of himself.
+/// Checks the JSON data that a holder attaches to a lock.
 pub fn lock_data(value: &str) -> Result<(), Rejection> {
     canonical_lock_data(value).map(drop)
 }
 
-/// A JSON object of at most 16 KiB in canonical form.
+/// Checks for a JSON object of at most 16 KiB in canonical form.
 pub fn attributes(value: &str) -> Result<(), Rejection> {
     canonical_attributes(value, ATTRIBUTES_BYTES_MAX).map(drop)
 }
 
-/// Those of a message may have 64 KiB.
+/// Checks a message's attributes: a JSON object of at most 64 KiB in canonical form.
 pub fn message_attributes(value: &str) -> Result<(), Rejection> {
     canonical_attributes(value, MESSAGE_ATTRIBUTES_BYTES_MAX).map(drop)
 }
 
-/// The canonical text of the same object: keys sorted, no white space.
+/// Returns the canonical text of a JSON object: keys sorted, no white space.
 pub(crate) fn canonical_attributes(value: &str, bytes_max: usize) -> Result<String, Rejection> {
     let mut object = crate::attributes::parse(value).map_err(|reason| bad(format!("attributes: {reason}")))?;
     let text = crate::attributes::write(&mut object);
@@ -259,7 +260,7 @@ pub(crate) fn canonical_attributes(value: &str, bytes_max: usize) -> Result<Stri
 
 pub(crate) fn attributes_bytes(text: &str, bytes_max: usize) -> Result<(), Rejection> {
     if text.len() > bytes_max {
-        let detail = format!("attributes have at most {bytes_max} bytes, these have {}", text.len());
+        let detail = format!("attributes must be at most {bytes_max} bytes, got {}", text.len());
         return Err(Rejection::new(Code::TooLarge, detail));
     }
     Ok(())

@@ -1,7 +1,7 @@
-//! Files: what is known of an upload. Its bytes lie beside the log, see [`crate::contents`].
+//! The metadata of uploaded files. Their bytes are stored outside the log. See [`crate::contents`].
 //!
-//! A file's id is random and says nothing of its content. Two uploads of the same bytes are two files, each counted against
-//! its sender's quota, so nobody learns from an answer what others have uploaded.
+//! A file's id is random and reveals nothing about its content. Two uploads of the same bytes are two files, and each
+//! counts against its sender's quota. A response therefore never reveals what other users have uploaded.
 
 mod access;
 mod naming;
@@ -32,29 +32,29 @@ use crate::version::FILES;
 use crate::view::View;
 
 pub const MESSAGE_FILES_MAX: usize = 10;
-/// A file that nothing names is kept so long, on the replicated clock.
+/// How long a file is kept while no message or avatar refers to it, on the replicated clock.
 pub const UNNAMED_KEPT_MS: u64 = 24 * 3_600_000;
-/// Empty files cost no quota, but rows. One more is refused.
+/// The maximum number of files per user. Empty files use no quota but still need rows. Further uploads are refused.
 const USER_FILES_MAX: u64 = 1_000_000;
-/// Well above what the files of one message take in its row.
+/// The decoding limit for a message's packed files. It is well above their largest real size.
 const PACKED_BYTES_MAX: usize = 64 << 10;
 
-/// Written in lower-case hex.
+/// A file's random id. Formatted as lower-case hex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct FileId(pub [u8; 16]);
 
-/// Never changes, so a message keeps a copy and a page reads no other row.
+/// A file's metadata. It never changes, so messages store a copy, and reading a page needs no other rows.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct File {
     pub id: FileId,
     pub content: Content,
     pub media_type: String,
     pub name: Option<String>,
-    /// Width and height of a picture, as it is shown.
+    /// An image's width and height as displayed.
     pub pixels: Option<(u32, u32)>,
 }
 
-/// Signs the links to one file. No client ever sees it.
+/// The key that signs links to one file. It is never sent to clients.
 #[derive(Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LinkKey(pub [u8; 32]);
 
@@ -63,29 +63,32 @@ pub(crate) struct FileRow {
     file: File,
     sender: UserId,
     link_key: LinkKey,
-    /// In how many rooms messages name it.
+    /// The number of rooms whose messages refer to the file.
     rooms: u64,
-    /// How many users have it as their avatar.
+    /// The number of users who have the file as their avatar.
     avatars: u64,
-    /// Its place in the queue of files that nothing names.
+    /// The time at which the file will be removed, if nothing refers to it. It is part of the file's key in the removal
+    /// queue.
     goes_ms: Option<u64>,
 }
 
-/// What a user's files take together.
+/// The total size and number of a user's files.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UsageRow {
     bytes: u64,
     files: u64,
 }
 
-/// Records an upload of the caller.
+/// Records a file that the caller has uploaded.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AddFile {
     pub file: File,
     pub link_key: LinkKey,
-    /// The setting of the node that took the upload. It is in the command so that all nodes decide alike.
+    /// The quota configured on the node that received the upload. It is part of the command so that all nodes decide
+    /// the same.
     pub quota_bytes: u64,
-    /// A majority has the bytes. False: this only asks what was decided under its idempotency key.
+    /// Whether a majority of nodes has stored the bytes. If false, the command can only replay the result stored under
+    /// its idempotency key.
     pub is_stored: bool,
 }
 
@@ -141,23 +144,23 @@ impl Again for AddFile {
     }
 }
 
-/// Refuses before the first byte what [`AddFile`] would refuse after the last.
+/// Checks before an upload starts whether [`AddFile`] would refuse it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MayUpload {
-    /// As many as are announced.
+    /// The announced size of the upload.
     pub bytes: u64,
     pub quota_bytes: u64,
     pub idempotency_key: Option<String>,
-    /// The replicated clock as the node reckons it: the state's own stands still while nothing is written.
+    /// The node's estimate of the replicated clock. The stored clock does not advance while nothing is written.
     pub now_ms: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Allowance {
     pub user: UserId,
-    /// What is left of the quota.
+    /// The remaining quota.
     pub bytes: u64,
-    /// Something was decided under the key, so the bytes need not be stored.
+    /// Whether the idempotency key already has a result, so that the bytes need not be stored.
     pub is_repeated: bool,
 }
 
@@ -194,7 +197,8 @@ impl Ask for MayUpload {
     }
 }
 
-/// With one more file, if that fits. Root has no quota: it restores and imports what others have sent.
+/// Returns the user's usage with one more file, or refuses if that exceeds the quota. Root has no quota, because it
+/// restores and imports other users' files.
 fn usage_with<V: View + ?Sized>(
     read: &Reader<'_, V>,
     user: UserId,
@@ -219,7 +223,8 @@ fn usage_with<V: View + ?Sized>(
     Ok(after)
 }
 
-/// Whether a message that is sent again has the files that it had. They may have been uploaded again for it.
+/// Returns whether a resent message has the same files as the original. Compares contents, because the files may have
+/// been uploaded again.
 pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[FileId]) -> Result<bool, Fatal> {
     let first = unpack(packed)?;
     for (first, &file) in first.iter().zip(again) {
@@ -233,16 +238,16 @@ pub(crate) fn are_same<V: View>(read: &Reader<'_, V>, packed: &[u8], again: &[Fi
     Ok(first.len() == again.len())
 }
 
-/// What is wrong with the files of a new message, whatever the state.
+/// Validates the file list of a new message without reading the state.
 pub fn check_list(files: &[FileId]) -> Result<(), Rejection> {
     if files.len() > MESSAGE_FILES_MAX || (1..files.len()).any(|n| files[..n].contains(&files[n])) {
-        let detail = format!("files: a message has at most {MESSAGE_FILES_MAX}, and each of them once");
+        let detail = format!("files: a message can have at most {MESSAGE_FILES_MAX} files, without duplicates");
         return Err(Rejection::new(Code::BadRequest, detail));
     }
     Ok(())
 }
 
-/// As a message keeps its files: in bytes that a page can borrow. No files are no bytes.
+/// Encodes files for a message row, as bytes that a page can borrow. An empty list encodes to no bytes.
 pub fn pack(files: &[File]) -> Vec<u8> {
     if files.is_empty() {
         return Vec::new();
@@ -250,14 +255,14 @@ pub fn pack(files: &[File]) -> Vec<u8> {
     bincode::encode_to_vec(files, bincode::config::standard()).expect("encoding into memory cannot fail")
 }
 
-/// The files of a message.
+/// Decodes the packed files of a message.
 pub fn unpack(packed: &[u8]) -> Result<Vec<File>, Fatal> {
     if packed.is_empty() {
         return Ok(Vec::new());
     }
     match bincode::decode_from_slice(packed, bincode::config::standard().with_limit::<PACKED_BYTES_MAX>()) {
         Ok((files, _)) => Ok(files),
-        Err(error) => Err(Fatal::Corrupt(format!("the files of a message: {error}"))),
+        Err(error) => Err(Fatal::Corrupt(format!("malformed file list in a message: {error}"))),
     }
 }
 
@@ -271,7 +276,7 @@ impl FromStr for FileId {
     type Err = Rejection;
 
     fn from_str(text: &str) -> Result<Self, Rejection> {
-        let malformed = || Rejection::new(Code::BadRequest, "a file's id is 32 lower-case hex digits");
+        let malformed = || Rejection::new(Code::BadRequest, "a file id must be 32 lower-case hex digits");
         contents::from_hex(text).map(Self).ok_or_else(malformed)
     }
 }

@@ -1,5 +1,5 @@
-//! The messages of a room: one, or a page. A page is a range of seqs, so it is found by arithmetic; `at` searches
-//! for its first one.
+//! Reads a room's messages, singly or in pages. A page is a range of seqs, so it is found by arithmetic. Only a page
+//! that starts at a given time needs a search.
 
 mod page;
 
@@ -40,7 +40,7 @@ impl Ask for GetMessage {
     }
 }
 
-/// A page of a room's messages, which goes to `sink`. After an error the sink may hold a part of it, or all.
+/// Reads a page of a room's messages into `sink`. After an error, the sink may hold some or all of the page.
 pub struct GetPage<'a> {
     pub room: String,
     pub from: Page,
@@ -48,7 +48,7 @@ pub struct GetPage<'a> {
     pub sink: &'a mut (dyn PageSink + Send),
 }
 
-/// Which page of a room's history.
+/// Selects a page of a room's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Page {
     Newest,
@@ -56,7 +56,7 @@ pub enum Page {
     Before(Seq),
     /// The page with the seq in its middle.
     Around(Seq),
-    /// Begins at the first message whose running maximum of sent_at reaches the time (ms).
+    /// The page that starts at the first message whose running maximum of `sent_at` reaches this time, in milliseconds.
     At(u64),
 }
 
@@ -78,7 +78,7 @@ impl Ask for GetPage<'_> {
         let tail = read.tail(found.room)?;
         let (first, end) = (tail.first_seq.0, tail.last_seq.0 + 1);
         let limit = u64::from(self.limit);
-        // The page begins here, or shows up to `limit` messages that end here.
+        // Compute the range of up to `limit` seqs from its start or from its end.
         let from_start = |start: u64| (start, start.saturating_add(limit).min(end));
         let from_end = |end: u64| (end.saturating_sub(limit).max(first), end);
         let (start, stop) = match self.from {
@@ -86,7 +86,7 @@ impl Ask for GetPage<'_> {
             Page::After(seq) => from_start(seq.0.saturating_add(1).clamp(first, end)),
             Page::Before(seq) => from_end(seq.0.clamp(first, end)),
             Page::Around(seq) => {
-                // Near an end of the room the page is as full as elsewhere.
+                // Shift the page near either end of the history, so that it is still full.
                 let (_, stop) = from_start(seq.0.clamp(first, end).saturating_sub(limit / 2).max(first));
                 from_end(stop)
             }
@@ -116,7 +116,7 @@ impl Ask for GetPage<'_> {
     }
 }
 
-/// At most `limit` messages from a seq on.
+/// Returns up to `limit` messages, starting at `from`.
 pub(crate) fn messages<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -132,9 +132,11 @@ pub(crate) fn messages<V: View + ?Sized>(
     Ok(messages)
 }
 
-/// The first message that has reached something, which all after it have reached too; the seq
-/// behind the last one if none has. Mostly it is asked for near the end, so the search begins
-/// there and doubles its steps: it reads about 2·log2 of the distance from the end.
+/// Returns the seq of the first message for which `reached` is true, or the seq after the last message if there is
+/// none. `reached` must also be true for all later messages.
+///
+/// The result is usually near the end, so the search starts there and doubles its steps. It reads about 2·log2(distance
+/// from the end) rows.
 pub(crate) fn search<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -153,7 +155,7 @@ pub(crate) fn search<V: View + ?Sized>(
         }
         Ok(has_reached)
     };
-    // What is sought lies in low..=high.
+    // The result is in `low..=high`.
     let (mut low, mut high) = (tail.first_seq.0, tail.last_seq.0 + 1);
     let mut step = 1;
     while low < high {

@@ -19,18 +19,18 @@ use crate::rows::Decided;
 use crate::version::BUS;
 use crate::view::View;
 
-/// Failures of one delivery before it is given up: about a day, with five minutes between them.
+/// The number of failures after which a delivery is given up. With five minutes between attempts, this is about a day.
 pub const FAILURES_MAX: u32 = 300;
-/// Of a user who is neither admin nor service. One more is refused.
+/// The maximum number of hooks of a user who is neither an admin nor a service. Further hooks are refused.
 pub const OWN_HOOKS_MAX: usize = 10;
-/// Such users make no hook once the store has so many, so that admins and services still can.
+/// Once the store has this many hooks, only admins and services can create more.
 const ALL_FOR_OWNERS_MAX: usize = consumers::QUEUES_MAX - 100;
 
 /// Where a hook posts to. Both fields are secrets, so `Debug` does not show them.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Endpoint {
     pub url: String,
-    /// Signs the requests.
+    /// The key that signs the requests.
     pub secret: [u8; 32],
 }
 
@@ -43,12 +43,12 @@ impl fmt::Debug for Endpoint {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Hook {
     pub endpoint: Endpoint,
-    /// Who put it last. It runs as long as this user could make it.
+    /// The user who last put the hook. The hook runs only while this user has the right to create it.
     pub maker: UserId,
     pub paused: Option<Paused>,
 }
 
-/// Why a hook sends nothing until it is put again. Tags are never reused.
+/// The reason why a hook is paused. Putting the hook again resumes it. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Paused {
     Gone,
@@ -61,16 +61,18 @@ impl Paused {
         match self {
             Paused::Gone => "the receiver answered 410",
             Paused::Restored => "the store was restored from a backup",
-            Paused::NoRight => "the user who made it has lost the right to it",
+            Paused::NoRight => "the user who created the hook no longer has permission for it",
         }
     }
 }
 
-/// Makes a hook, or replaces its settings and resumes it. For admins and services, and for an owner with that room.
+/// Creates a hook, or replaces its settings and resumes it. For admins and services. A room owner may create a hook
+/// that is limited to that room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutHook {
     pub hook: String,
-    /// An existing hook keeps its own secret, unless it is taken from a mere owner.
+    /// The URL and secret. An existing hook keeps its old secret, unless it is taken over from a user who is neither an
+    /// admin nor a service.
     pub endpoint: Endpoint,
     pub wanted: Wanted,
 }
@@ -85,7 +87,7 @@ impl Rules for PutHook {
     fn check(&mut self) -> Result<(), Rejection> {
         names::check("hook", &self.hook)?;
         if !(1..=URL_BYTES_MAX).contains(&self.endpoint.url.len()) {
-            let detail = format!("a URL has 1 to {URL_BYTES_MAX} bytes");
+            let detail = format!("the URL must be 1 to {URL_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         self.wanted.check()
@@ -105,7 +107,7 @@ impl Rules for PutHook {
             }
             _ => who.check_bus()?,
         }
-        // An owner who had this name before must not know the secret of somebody else's hook.
+        // Replace the secret when taking over a room owner's hook, because that owner knows the old secret.
         if let Some(hook) = old.as_ref().and_then(|old| old.hook.as_ref())
             && (hook.maker == who.id || has_right(&read, hook.maker, None)?)
         {
@@ -116,7 +118,7 @@ impl Rules for PutHook {
             id: context.rev,
             rev: context.rev,
             filter: self.wanted.filter(&read)?,
-            // The leader holds its deliveries until it settles them, or another leader takes over.
+            // Leases never expire. The leader holds its deliveries until it settles them or another leader takes over.
             visibility_ms: u64::MAX,
             attempts_max: FAILURES_MAX,
             hook: Some(Hook {
@@ -127,7 +129,7 @@ impl Rules for PutHook {
         };
         let info = consumers::put(context, &queue, row, None)?;
         if info.rev == context.rev {
-            // What failed at the old URL need not wait at the new one.
+            // Retry failed deliveries at once, because the URL may have changed.
             let mut window = context.read().must(at::Window { queue: info.id })?;
             window.end_rests();
             context.put(at::Window { queue: info.id }, &window);
@@ -146,7 +148,7 @@ impl Again for PutHook {
     }
 }
 
-/// The room of this name, if the caller may have hooks of it.
+/// Returns the id of the named room if the caller may manage its hooks.
 pub(crate) fn allowed_room<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, name: &str) -> Result<RoomId, Stop> {
     let room = read.room_in_path(name)?.room;
     if !who.may_use_bus() && read.role(who, room)? != Some(Role::Owner) {
@@ -168,7 +170,7 @@ fn check_own_hooks<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) -> Result<
     Ok(())
 }
 
-/// Whether the queue may deliver. Pauses a hook whose maker could not make it any more.
+/// Returns whether the queue may deliver. Pauses a hook whose creator no longer has the right to create it.
 pub(crate) fn goes_on<V: View>(context: &mut Context<'_, V>, queue: &Queue, row: &QueueRow) -> Result<bool, Fatal> {
     let Some(hook) = &row.hook else { return Ok(true) };
     if hook.paused.is_some() {
@@ -195,7 +197,7 @@ fn has_right<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, room: Option<
     };
     Ok(match room {
         _ if who.may_use_bus() => true,
-        // Of a deleted room there is nothing left to read, but the hook still tells of the deletion.
+        // A deleted room has nothing left to protect, and the hook must still deliver the deletion.
         Some(room) => read.role(&who, room)? == Some(Role::Owner) || read.row(at::Room { room })?.is_none(),
         None => false,
     })
@@ -214,7 +216,8 @@ fn pause<V: View>(context: &mut Context<'_, V>, queue: &Queue, mut row: QueueRow
     Ok(())
 }
 
-/// The receiver has answered 410. Nothing happens if the hook was changed since. For root: the leader.
+/// Pauses a hook whose receiver responded with 410. Does nothing if the hook has changed since. The leader proposes it
+/// as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PauseHook {
     pub hook: String,
@@ -246,20 +249,20 @@ impl Rules for PauseHook {
     }
 }
 
-/// Whether the store has any hook.
+/// Returns whether the store has any hook.
 pub fn has_hooks<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     let range = Group::of::<at::Queue>(QueueKind::Hook as u32).range(space);
     Ok(!view.scan(&range.start, &range.end, false, 1)?.is_empty())
 }
 
-/// The hooks that are not paused. [`crate::Topic::Hooks`] says when to ask again. For admins and services.
+/// Lists the hooks that are not paused. Watch [`crate::Topic::Hooks`] for changes. For admins and services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListRunningHooks;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunningHook {
     pub hook: String,
-    /// The revision that made it.
+    /// The revision that created the hook.
     pub id: Revision,
     pub rev: Revision,
     pub endpoint: Endpoint,

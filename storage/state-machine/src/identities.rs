@@ -1,8 +1,8 @@
-//! Users whom another system signs in: an app with users of its own, or a company's login.
+//! Users who sign in through an external system, such as an app with its own accounts or a company's login.
 //!
-//! Such a system, the issuer, says with a signed token who somebody is, and calls him by a subject. A node verifies the token;
-//! here it is looked up whose identity that is. A user is found by issuer and subject, never by a name: the name may be
-//! another person's here, or be given to another person there.
+//! The external system (the issuer) signs a token that identifies the user by a subject. A node verifies the token, and
+//! this module finds the user who has that identity. Users are matched by issuer and subject, never by name. The same
+//! name may belong to another user in this store, or the issuer may reassign it.
 
 use bincode::{Decode, Encode};
 
@@ -22,24 +22,24 @@ use crate::version::IDENTITIES;
 use crate::view::View;
 use crate::{fields, names};
 
-/// Whose identity it is.
+/// The user who has an identity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct IdentityRow {
     user: UserId,
 }
 
-/// The user has the identity.
+/// Marks that a user has an identity. All data is in the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct UserIdentityRow {}
 
-/// Somebody, as an issuer calls him.
+/// A user's identity at an external issuer.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Identity {
     pub issuer: String,
     pub subject: String,
 }
 
-/// Between issuer and subject in a key. Neither has control characters.
+/// The separator between issuer and subject in a key. Neither of them can contain control characters.
 const BETWEEN: char = '\n';
 
 impl Identity {
@@ -62,15 +62,16 @@ impl Identity {
     }
 }
 
-/// Signs in whom an issuer names. For root: the node has verified the token.
+/// Signs in the user who has an identity. The node proposes it as root after verifying the issuer's token.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SignInAs {
     pub identity: Identity,
-    /// Made if nobody has the identity. If the name is taken, the user gets one that begins so. None: nobody is made.
+    /// The user to create if the identity is unknown. A name that is taken gets a numeric suffix. If `None`, an unknown
+    /// identity is refused.
     pub new: Option<NewUser>,
     pub token: TokenHash,
     pub device: Option<String>,
-    /// On the replicated clock.
+    /// The session's lifetime, on the replicated clock.
     pub ttl_ms: u64,
 }
 
@@ -111,12 +112,12 @@ impl Rules for SignInAs {
     }
 }
 
-/// Lets a session last longer, because the issuer still knows its user. Never shorter. For root, as [`SignInAs`].
+/// Extends a session after the issuer has confirmed its user again. Never shortens it. Root only, like [`SignInAs`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ProlongSession {
     pub identity: Identity,
     pub token: TokenHash,
-    /// From now on, on the replicated clock.
+    /// The session's new lifetime from now, on the replicated clock.
     pub ttl_ms: u64,
 }
 
@@ -159,12 +160,12 @@ impl Rules for ProlongSession {
     }
 }
 
-/// Lets a user who is there already sign in by an issuer. For himself, or for an admin.
+/// Links an identity to an existing user, who can then sign in through the issuer. For that user and for admins.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LinkIdentity {
     pub user: String,
     pub identity: Identity,
-    /// The node has verified that the caller has it. Only admins may just say so.
+    /// Whether the node has verified that the caller owns the identity. Only admins may link one without proof.
     pub proven: bool,
 }
 
@@ -195,7 +196,7 @@ impl Rules for LinkIdentity {
     }
 }
 
-/// The identity is nobody's from now on. Sessions go on.
+/// Unlinks an identity from a user. Existing sessions stay valid.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct UnlinkIdentity {
     pub user: String,
@@ -228,7 +229,7 @@ impl Rules for UnlinkIdentity {
     }
 }
 
-/// By whom a user can be signed in. For himself, and for admins.
+/// Lists the identities with which a user can sign in. For that user and for admins.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListIdentities {
     pub user: String,
@@ -254,7 +255,7 @@ impl Ask for ListIdentities {
     }
 }
 
-/// The identities of a user who is deleted are nobody's.
+/// Releases the identities of a user who is being deleted.
 pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     for identity in identities_of(context.state, context.space, user)? {
         context.delete(at::Identity { name: &identity.name() });
@@ -262,7 +263,7 @@ pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> 
     Ok(())
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn owner<V: View>(context: &Context<'_, V>, identity: &Identity) -> Result<Option<Named>, Fatal> {
     let read = context.read();
@@ -295,10 +296,10 @@ fn link<V: View>(context: &mut Context<'_, V>, user: UserId, identity: &Identity
     Ok(())
 }
 
-/// Names that are tried for a new user.
+/// The maximum number of names to try for a new user.
 const NAMES_TRIED_MAX: u64 = 100;
 
-/// The name itself, or if it is taken, one that begins so and ends with a number: at first that of the user to be.
+/// Returns `wanted` if that name is free. Otherwise appends a number, counting up from the new user's id.
 fn free_name<V: View>(context: &Context<'_, V>, wanted: &str) -> Result<String, Stop> {
     let next = context.system.next_user.0;
     for tried in 0..NAMES_TRIED_MAX {

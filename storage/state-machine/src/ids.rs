@@ -1,4 +1,4 @@
-//! Newtypes for everything that is counted or given an id by the log.
+//! Newtypes for ids and counters.
 
 use bincode::{Decode, Encode};
 
@@ -17,52 +17,55 @@ macro_rules! id {
 }
 
 id!(
-    /// The unit of placement: it holds its rooms, users and locks. There is one now, [`SpaceId::MAIN`].
+    /// Identifies a space, the unit of placement for rooms, users and locks. The only space is [`SpaceId::MAIN`].
     SpaceId(u32)
 );
 id!(
-    /// Given by the log when a room is created; never used again.
+    /// A room's id, assigned when the room is created. It is never reused.
     RoomId(u64)
 );
 id!(
-    /// Given by the log when a user is created; never used again. [`UserId::ROOT`] is not stored.
+    /// A user's id, assigned when the user is created. It is never reused. [`UserId::ROOT`] has no stored user.
     UserId(u64)
 );
 id!(
-    /// The revision that made the lock; never used again.
+    /// A lock's id: the revision that created the lock. It is never reused.
     LockId(u64)
 );
 id!(
-    /// Names a request for a lock: made by the node that took it in, so that the node can ask what became of it.
+    /// Identifies a request for a lock. The node that received the request generates it, to track the result.
     WaiterId(u128)
 );
 id!(
-    /// One run of a node's process, made when it starts: whoever waited at an earlier run is gone.
+    /// Identifies one run of a node's process, and is generated at startup. Lock waiters of earlier runs are
+    /// disconnected.
     RunId(u128)
 );
 id!(
-    /// A fencing token: 2^44 and the revision of the grant. It only grows, also over a restore, because revisions do.
+    /// A fencing token: 2^44 plus the revision of the grant. Tokens only increase, even across a restore, because
+    /// revisions do.
     FencingToken(u64)
 );
 id!(
-    /// A message's place in its room: 1, 2, 3 … with no gap. 0 means "none".
+    /// A message's number in its room: 1, 2, 3 … with no gaps. 0 means "none".
     Seq(u64)
 );
 id!(
-    /// A change's place in the whole store: 1, 2, 3 …
+    /// A change's number in the whole store: 1, 2, 3 …
     Revision(u64)
 );
 id!(
-    /// A restored store begins a new one, with the time in Unix seconds, so that positions of the old are refused.
+    /// A store's epoch. A restore sets it to the Unix time in seconds, so that positions from before the restore are
+    /// refused.
     Epoch(u32)
 );
 
-/// A session's token by its hash (256 bits): the token itself is known to nobody but its holder.
+/// The 256-bit hash of a session token. Only the client knows the token itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 pub struct TokenHash(pub [u8; 32]);
 
 impl FencingToken {
-    /// Where the tokens of every store begin.
+    /// The offset that is added to a revision to make a token.
     const FIRST: u64 = 1 << 44;
 
     pub fn new(revision: Revision) -> Self {
@@ -84,9 +87,9 @@ impl Epoch {
     pub const FIRST: Epoch = Epoch(1);
 }
 
-/// What a client holds as an opaque position: the state it has seen. `index` counts the events of
-/// one revision that were already delivered (a batch has one revision and many messages);
-/// [`Position::WHOLE`] means all of them.
+/// A point in the store's history, which clients hold as an opaque value. `index` counts the events of the revision
+/// that were already delivered, because a batch has one revision but many messages. [`Position::WHOLE`] means all of
+/// them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Position {
     pub epoch: Epoch,
@@ -96,10 +99,10 @@ pub struct Position {
 }
 
 impl Position {
-    /// Every event of the revision was delivered.
+    /// The `index` that means that all events of the revision were delivered.
     pub const WHOLE: u32 = u32::MAX;
 
-    /// The position after everything that `revision` did.
+    /// Returns the position after all events of `revision`.
     pub fn after(epoch: Epoch, space: SpaceId, revision: Revision) -> Self {
         Self {
             epoch,
@@ -110,7 +113,7 @@ impl Position {
     }
 }
 
-/// Written `epoch.space.revision`, or `epoch.space.revision.index` inside a revision.
+/// Formats as `epoch.space.revision`, or as `epoch.space.revision.index` inside a revision.
 impl std::fmt::Display for Position {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}.{}.{}", self.epoch, self.space, self.revision)?;

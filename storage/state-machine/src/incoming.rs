@@ -1,4 +1,5 @@
-//! Incoming hooks: secret URLs that post to a room. A URL has the room's id and a secret; the state keeps the secret's hash.
+//! Incoming hooks: secret URLs that post to a room. A URL contains the room's id and a secret. The state stores only
+//! the secret's hash.
 
 use bincode::{Decode, Encode};
 
@@ -18,7 +19,7 @@ use crate::version::BUS;
 use crate::view::View;
 use crate::{fields, names};
 
-/// Of one room. One more is refused.
+/// The maximum number of incoming hooks per room. Further hooks are refused.
 pub const INCOMING_MAX: usize = 100;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -31,16 +32,17 @@ pub struct IncomingRow {
 pub struct Incoming {
     pub room: RoomId,
     pub name: String,
-    /// None: the user was deleted, and the hook posts nothing.
+    /// The user that the hook posts as. `None` if that user was deleted, which disables the hook.
     pub sender: Option<String>,
 }
 
-/// Makes an incoming hook. One of the same name is replaced, so its URL ends. For owners, admins and services.
+/// Creates an incoming hook. It replaces any hook with the same name, whose URL stops working. For room owners, admins
+/// and services.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AddIncoming {
     pub room: String,
     pub name: String,
-    /// None: the caller. Only admins name somebody else.
+    /// The user that the hook posts as. `None` means the caller. Only admins may name another user.
     pub sender: Option<String>,
     pub token: TokenHash,
 }
@@ -121,7 +123,7 @@ impl Rules for DeleteIncoming {
     }
 }
 
-/// A room's incoming hooks, by name. For those who may make them.
+/// Lists a room's incoming hooks, ordered by name. For callers who may create them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListIncoming {
     pub room: String,
@@ -153,14 +155,15 @@ impl Ask for ListIncoming {
     }
 }
 
-/// Where a URL posts to. Not found if it is wrong, or its sender has left the room. For root: the node that was asked.
+/// Resolves an incoming hook's URL. Refuses with "not found" if the secret is wrong or the sender has left the room.
+/// The node that received the request runs it as root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FindIncoming {
     pub room: RoomId,
     pub token: TokenHash,
 }
 
-/// The node sends the message as this caller.
+/// The room and the caller for the message that an incoming hook posts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Poster {
     pub room: String,

@@ -1,4 +1,4 @@
-//! Invitations: people who may come into a room by themselves. They are no members yet.
+//! Invitations. An invited user is not a member yet, but may join the room.
 
 use bincode::{Decode, Encode};
 
@@ -17,7 +17,7 @@ use crate::version::MODERATION;
 use crate::view::View;
 use crate::{bans, blocks, names};
 
-/// Those of a room, and those of a user: both are read and written at once.
+/// The maximum number of invitations per room, and also per user. Each of these lists is read or deleted in one step.
 pub const INVITATIONS_MAX: usize = 1000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -27,11 +27,12 @@ pub struct InvitationRow {
     rev: Revision,
 }
 
-/// The same, by the user: the rest is in the room's.
+/// Indexes an invitation by user. The details are in the room's `InvitationRow`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct UserInvitationRow {}
 
-/// Invites somebody, or takes the invitation back. For those who may add members; whoever was invited may also decline.
+/// Invites a user, or withdraws the invitation. For callers who may add members. The invited user may also use it to
+/// decline.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Invite {
     pub room: String,
@@ -111,7 +112,7 @@ impl Rules for Invite {
     }
 }
 
-/// He has come in, declined, or may not come any more. Nothing, if he was not invited.
+/// Deletes an invitation that was accepted, declined or withdrawn. Returns false if the user was not invited.
 pub(crate) fn forget<V: View>(
     context: &mut Context<'_, V>,
     (room, room_name): (RoomId, &str),
@@ -127,7 +128,7 @@ pub(crate) fn forget<V: View>(
     Ok(true)
 }
 
-/// The room goes: so do its invitations.
+/// Deletes all invitations to a room that is being deleted.
 pub(crate) fn forget_all<V: View>(context: &mut Context<'_, V>, room: RoomId, room_name: &str) -> Result<(), Fatal> {
     let range = Group::of::<at::Invitation>(room).range(context.space);
     for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
@@ -136,7 +137,7 @@ pub(crate) fn forget_all<V: View>(context: &mut Context<'_, V>, room: RoomId, ro
     Ok(())
 }
 
-/// The user goes.
+/// Deletes the rooms' invitations for a user who is being deleted.
 pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let range = Group::of::<at::UserInvitation>(user).range(context.space);
     for (key, _) in context.state.scan(&range.start, &range.end, false, INVITATIONS_MAX)? {
@@ -152,7 +153,7 @@ fn tell<V: View>(context: &mut Context<'_, V>, user: UserId, room: String, invit
     Ok(())
 }
 
-/// Who is invited to a room. For those who may invite.
+/// Lists the users who are invited to a room. For callers who may invite.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListInvited {
     pub room: String,
@@ -196,11 +197,11 @@ impl Ask for ListInvited {
     }
 }
 
-/// Where the caller is invited.
+/// Lists the caller's invitations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListInvitations;
 
-/// A room as somebody sees it who may come in.
+/// An invitation as the invited user sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Invitation {
     pub room: String,

@@ -1,13 +1,14 @@
-//! The journal: one order over everything that happens in the store. It names what each revision touched, and holds no
-//! content. Whoever follows the store (feeds, sync, search, hooks, consumer groups, audit) reads it from a position of
-//! its own, and apply notifies none of them.
+//! The journal: a single ordered record of all changes in the store. It lists what each revision touched, and holds no
+//! content. Each follower (feeds, sync, search, hooks, consumer groups, audit) reads it from its own position. Apply
+//! does not push changes to them.
 //!
-//! - One row has all changes of an entry of the log, under the first revision: a row for each change would cost a send
-//!   on a busy store a quarter more rows.
-//! - It begins with cluster version 4, and is cut by the command [`TrimJournal`], so that all nodes keep the same.
-//! - A follower that must not lose its place keeps it in the state: [`KeepPlace`].
-//! - Both commands are about the store itself: no client sees a change, so they cost no revision, and a place that is kept
-//!   is no news for those who follow.
+//! - One row holds all changes of a log entry, keyed by the entry's first revision. With a row per change, a send on a
+//!   busy store would write a quarter more rows.
+//! - The journal starts with cluster version 4. The command [`TrimJournal`] trims it, so that all nodes keep the same
+//!   part.
+//! - A follower that must not lose its cursor stores it in the state with [`KeepPlace`].
+//! - Both commands are bookkeeping that clients cannot see. They take no revision, so storing a cursor does not create
+//!   a new change for followers.
 
 use std::cmp::Ordering;
 
@@ -41,18 +42,18 @@ pub enum Touched {
         room: RoomId,
         seq: Seq,
     },
-    /// Something else happened in the room, which its feed tells: somebody came or went, a reaction, a pin.
+    /// Another event in the room, such as a join, leave, reaction or pin. The details are in the room's feed.
     InRoom {
         room: RoomId,
     },
-    /// The room was made, or its title or attributes changed.
+    /// The room was created, or its title or attributes changed.
     Room {
         room: RoomId,
     },
     RoomDeleted {
         room: RoomId,
     },
-    /// The user was made, changed or deleted.
+    /// The user was created, changed or deleted.
     User {
         user: UserId,
     },
@@ -63,51 +64,51 @@ pub enum Touched {
     Lock {
         lock: LockId,
     },
-    /// Something that the user keeps for himself.
+    /// The user's private data changed.
     Data {
         user: UserId,
     },
-    /// The user is a member of the room from now on.
+    /// The user became a member of the room.
     Joined {
         room: RoomId,
         user: UserId,
     },
-    /// He is none any more, or the room is gone.
+    /// The user is no longer a member, or the room was deleted.
     Left {
         room: RoomId,
         user: UserId,
     },
-    /// The member has read further, or something else is unread for him.
+    /// The member's read position or unread mentions changed.
     Receipt {
         room: RoomId,
         user: UserId,
     },
-    /// Something else is unread for all members who have not read this message.
+    /// The unread mentions changed for all members who have not read this message.
     Unread {
         room: RoomId,
         seq: Seq,
     },
-    /// Somebody has reported a message, or the report is dealt with.
+    /// A message was reported, or the report was closed.
     Report {
         rev: Revision,
     },
-    /// The user is invited somewhere, or not any more.
+    /// An invitation for the user was added or removed.
     Invitation {
         user: UserId,
     },
-    /// The audit tells of something that is no change.
+    /// The audit recorded an action that did not change the state.
     Audit,
     /// A file was uploaded, or some were released or removed.
     Files,
-    /// A record, a service or an election changed. [`crate::changes`] keeps its name.
+    /// A record, a service or an election changed. [`crate::changes`] stores its name.
     Named {
         index: u32,
     },
-    /// A group or a hook was made, changed or deleted.
+    /// A group or a hook was created, changed or deleted.
     Queues,
 }
 
-/// Writes down what an entry of the log did. Call it once for each entry, after its last command.
+/// Writes the journal row for a log entry. Call it once per entry, after the entry's last command.
 pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outcome]) -> Result<(), Fatal> {
     state.end_entry();
     let mut all: Vec<(Revision, Touched)> = Vec::with_capacity(outcomes.len());
@@ -115,7 +116,7 @@ pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outco
         all.extend(outcome.events.iter().map(|event| (event.rev, event.touched())));
         all.extend(&outcome.touched);
     }
-    // A command may have many revisions. The sort is stable: in each one, the events stay first.
+    // A command may have several revisions. The sort is stable, so events stay first within each revision.
     all.sort_by_key(|(rev, _)| *rev);
     let Some(&(first, _)) = all.first() else { return Ok(()) };
     let read = Reader { view: &*state, space };
@@ -127,7 +128,7 @@ pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outco
     if version >= KIND_INDEX {
         changes::index::record(state, space, &all)?;
     }
-    let offset = |rev: Revision| u32::try_from(rev.0 - first.0).expect("an entry has few changes");
+    let offset = |rev: Revision| u32::try_from(rev.0 - first.0).expect("an entry has fewer than 2^32 revisions");
     let touched = all.into_iter().map(|(rev, what)| (offset(rev), what)).collect();
     state.put(
         at::Journal { rev: first }.encode(space),
@@ -136,20 +137,22 @@ pub fn record<V: View>(state: &mut Overlay<V>, space: SpaceId, outcomes: &[Outco
     Ok(())
 }
 
-/// One change, or the rest of one.
+/// One revision in the journal, or the part of it that the reader has not seen.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     pub rev: Revision,
-    /// How much of the revision came before `touched`: not 0 only for a reader who stopped inside it.
+    /// The number of the revision's items before `touched`. It is 0 unless the reader stopped inside the revision.
     pub index: u32,
-    /// On the replicated clock.
+    /// The time of the change, on the replicated clock.
     pub at_ms: u64,
     pub touched: Vec<Touched>,
 }
 
-/// What happened after a position, oldest first: all changes of at least one entry of the log, and of no further entry once
-/// there are `limit`. None if the journal cannot say it: it does not reach back so far, or the position is of another
-/// epoch or of a later state. The reader must begin anew then.
+/// Returns the changes after a position, oldest first. Reads whole log entries, at least one, until it has `limit`
+/// changes.
+///
+/// Returns `None` if the position is older than the journal, from another epoch, or ahead of this state. The reader
+/// must then start over.
 pub fn after<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
@@ -162,7 +165,7 @@ pub fn after<V: View + ?Sized>(
         return Ok(None);
     }
     let rev = position.revision;
-    // A row may begin before the position.
+    // The row that contains the position may start at an earlier revision.
     let mut from = row_of(view, space, rev)?.unwrap_or(rev);
     let end = Group::all::<at::Journal>().range(space).end;
     let mut changes: Vec<Change> = Vec::new();
@@ -185,10 +188,10 @@ pub fn after<V: View + ?Sized>(
     Ok(Some(changes))
 }
 
-/// Rows that one scan reads. Beginning a scan costs as much as reading many rows.
+/// The number of rows read per scan. Starting a scan costs as much as reading many rows.
 const ROWS_AT_ONCE: usize = 32;
 
-/// The changes of a row that a reader at the position has not seen.
+/// Returns the changes in a row that a reader at `position` has not seen.
 fn unseen(first: Revision, row: &JournalRow, position: Position) -> impl Iterator<Item = Change> {
     let revisions = row.touched.chunk_by(|(a, _), (b, _)| a == b);
     revisions.filter_map(move |part| {
@@ -208,7 +211,7 @@ fn unseen(first: Revision, row: &JournalRow, position: Position) -> impl Iterato
     })
 }
 
-/// The newest revision in the journal. Inside apply, that is the last one before the present entry.
+/// Returns the newest revision in the journal. During apply, that is the last revision before the current entry.
 pub(crate) fn last<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
     let range = Group::all::<at::Journal>().range(space);
     let Some((key, value)) = view.scan(&range.start, &range.end, true, 1)?.pop() else {
@@ -221,24 +224,25 @@ pub(crate) fn last<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<
     Ok(Some(Revision(revision_of(&key)?.0 + u64::from(offset))))
 }
 
-/// Everything after this revision is in the journal. None: there is no journal yet.
+/// Returns the revision after which the journal is complete, or `None` if there is no journal yet.
 pub fn start<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Option<Revision>, Fatal> {
     let row: Option<JournalStartRow> = Reader { view, space }.row(at::JournalStart {})?;
     Ok(row.map(|row| row.after))
 }
 
-/// How far a follower has come, if it has kept a place.
+/// Returns the stored cursor of the named follower, if it has one.
 pub fn place<V: View + ?Sized>(view: &V, space: SpaceId, name: &str) -> Result<Option<Position>, Fatal> {
     let row: Option<PlaceRow> = Reader { view, space }.row(at::Place { name })?;
     Ok(row.map(|row| row.position))
 }
 
-/// The last revision whose entry had a clock before `at_ms`; the journal's start if there is none.
+/// Returns the last revision whose entry's clock is before `at_ms`, or the journal's start if there is no such
+/// revision.
 pub fn before<V: View + ?Sized>(view: &V, space: SpaceId, at_ms: u64) -> Result<Option<Revision>, Fatal> {
     let Some(start) = start(view, space)? else {
         return Ok(None);
     };
-    // The clock never goes back, so the row is found by halves.
+    // The clock never goes back, so a binary search works.
     let (mut low, mut high) = (start, Reader { view, space }.system()?.revision);
     while low < high {
         let middle = Revision(low.0 + (high.0 - low.0).div_ceil(2));
@@ -255,8 +259,9 @@ pub fn before<V: View + ?Sized>(view: &V, space: SpaceId, at_ms: u64) -> Result<
     Ok(Some(low))
 }
 
-/// Up to which revision there is more than is to be kept: what is older than `before_ms`, and all but the newest
-/// `changes_max`. None while that is a small part of all: each trim deletes a range, which empties caches.
+/// Returns the revision up to which the journal should be trimmed. This covers changes older than `before_ms`, and all
+/// but the newest `changes_max`. Returns `None` while that is only a small part of the journal, because each trim
+/// deletes a range, which empties caches.
 pub fn overdue<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
@@ -268,16 +273,16 @@ pub fn overdue<V: View + ?Sized>(
     };
     let now = Reader { view, space }.system()?.revision;
     let through = by_age.max(Revision(now.0.saturating_sub(changes_max)));
-    // The row of the newest revision stays in any case.
+    // The row of the newest revision is always kept.
     let kept_from = row_of(view, space, Revision(through.0 + 1))?.map_or(0, |from| from.0);
     let (gone, all) = (kept_from.saturating_sub(start.0 + 1), now.0 - start.0);
     Ok((gone > 0 && gone >= all / WORTHWHILE).then_some(through))
 }
 
-/// One in so many changes.
+/// A trim must remove at least `1 / WORTHWHILE` of the journal.
 const WORTHWHILE: u64 = 64;
 
-/// The first revision of the row that has this revision, if it is in the journal.
+/// Returns the first revision of the journal row that contains `rev`, if there is such a row.
 pub(crate) fn row_of<V: View + ?Sized>(view: &V, space: SpaceId, rev: Revision) -> Result<Option<Revision>, Fatal> {
     let from = Group::all::<at::Journal>().range(space).start;
     let to = successor(&at::Journal { rev }.encode(space));
@@ -289,7 +294,7 @@ fn revision_of(key: &[u8]) -> Result<Revision, Fatal> {
     Ok(at::Journal::decode(key)?.rev)
 }
 
-/// Forgets the journal up to this revision, but no part of an entry of the log. For root: the leader.
+/// Deletes the journal up to and including `through`, in whole log entries only. The leader proposes it as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct TrimJournal {
     pub through: Revision,
@@ -328,8 +333,8 @@ impl Rules for TrimJournal {
     }
 }
 
-/// Keeps how far a follower of the journal has come; none: it is gone. Never back: an earlier proposal may come late. For
-/// root: the node that it runs on.
+/// Stores the cursor of a journal follower, or deletes it if `position` is `None`. The cursor never moves back, because
+/// an earlier proposal may arrive late. The follower's node proposes it as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct KeepPlace {
     pub place: String,
@@ -368,7 +373,7 @@ impl Rules for KeepPlace {
     }
 }
 
-/// Only what has happened can have been followed.
+/// Refuses a position that is from another epoch or ahead of the state.
 pub(crate) fn check_place<V: View>(context: &Context<'_, V>, position: Position) -> Result<(), Stop> {
     if (position.epoch, position.space) != (context.system.epoch, context.space) {
         return Err(Refusal::OtherEpoch { position }.into());
@@ -379,7 +384,7 @@ pub(crate) fn check_place<V: View>(context: &Context<'_, V>, position: Position)
     Ok(())
 }
 
-/// Positions of one space sort by it.
+/// Returns the sort key for positions within one space.
 pub fn order(position: Position) -> (Epoch, Revision, u32) {
     (position.epoch, position.revision, position.index)
 }

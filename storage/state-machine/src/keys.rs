@@ -1,6 +1,8 @@
-//! Where things lie in the state, and what lies there. Every key begins with its space (4 bytes), so that a space can
-//! one day live in a Raft group of its own, and a tag (1 byte). Numbers are big-endian, so that
-//! bytes sort as numbers do; text comes last in a key, so it needs no end mark and sorts as text.
+//! The key layout of the state, and the row type under each key.
+//!
+//! Every key begins with its space (4 bytes) and a tag (1 byte). The space comes first so that it can later move to its
+//! own Raft group. Numbers are big-endian, so that keys sort numerically. Text comes last in a key, so it needs no
+//! terminator and sorts as text.
 
 use std::fmt::{self, Debug};
 use std::ops::Range;
@@ -37,27 +39,27 @@ use crate::services::{InstanceRow, InstanceTimerRow, ServiceRow, ServicesRow};
 use crate::threads::{AnswerRow, LastAnswerRow, ThreadReadRow, ThreadRow};
 use crate::user_data::{DataKeysRow, DataRow};
 
-/// A place in the state, and the type of what lies there.
+/// A row key, with the type of the row that is stored under it.
 pub(crate) trait Place<'a>: Copy + Debug {
     type Row: Row;
     const TAG: u8;
 
     fn encode(&self, space: SpaceId) -> Vec<u8>;
 
-    /// The key that the bytes were made of.
+    /// Decodes a key of this type.
     fn decode(bytes: &'a [u8]) -> Result<Self, Fatal>;
 }
 
-/// What deletes a row.
+/// The event that deletes a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Goes {
-    /// The rules of its own concept.
+    /// The code of the row's own concept deletes it.
     ByItself,
-    /// The user's deletion: the key begins with the user.
+    /// Deleting the user deletes the row. The key begins with the user.
     WithUser,
-    /// The room's deletion: the key begins with the room.
+    /// Deleting the room deletes the row. The key begins with the room.
     WithRoom,
-    /// The message's redaction, and the room's deletion: the key begins with the room and the seq.
+    /// Redacting the message or deleting the room deletes the row. The key begins with the room and the seq.
     WithMessage,
 }
 
@@ -66,7 +68,7 @@ macro_rules! keys {
         $(#[$doc:meta])*
         $key:ident $(<$life:lifetime>)? { $($field:ident: $part:ty),* $(,)? } = $tag:literal, $row:ident = $kind:literal, $goes:ident;
     )*) => {
-        /// The keys.
+        /// One struct for each type of key.
         pub mod at {
             use super::*;
 
@@ -79,7 +81,7 @@ macro_rules! keys {
             )*
         }
 
-        /// Any of the keys, for those who read what lies in the state whatever it is.
+        /// A key of any type, for code that scans the whole state.
         #[derive(Clone, Copy, PartialEq, Eq)]
         pub enum Key<'a> {
             $($key(at::$key $(<$life>)?),)*
@@ -94,7 +96,7 @@ macro_rules! keys {
         }
 
         impl<'a> Key<'a> {
-            /// The space and the key that the bytes were made of; none if they were not.
+            /// Decodes a key and its space. Returns `None` if the bytes are not a valid key.
             pub fn decode(bytes: &'a [u8]) -> Option<(SpaceId, Key<'a>)> {
                 let mut reader = Reader(bytes);
                 let space = SpaceId(reader.small()?);
@@ -143,216 +145,217 @@ macro_rules! keys {
     };
 }
 
-// The first number is the tag in the key, the second the kind of the row. Neither is ever reused, and no key changes.
+// The first number is the key's tag, and the second is the row's kind. Neither is ever reused, and a key's layout never
+// changes.
 keys! {
     /// The space's counters and clock: one row, written with every change.
     System {} = 0x01, SystemRow = 16, ByItself;
-    /// The cluster version; none while it is 1.
+    /// The cluster version. The row is absent at version 1.
     Version {} = 0x02, VersionRow = 29, ByItself;
-    /// What is said of all that expires besides idempotency keys: when to look next, and counters.
+    /// The time of the next sweep of the expiry queue, and related counters.
     Timers {} = 0x03, TimersRow = 30, ByItself;
-    /// How far the journal reaches back.
+    /// The start of the journal.
     JournalStart {} = 0x04, JournalStartRow = 40, ByItself;
-    /// The nodes that write the audit down.
+    /// The nodes that export the audit.
     Auditors {} = 0x05, AuditorsRow = 135, ByItself;
-    /// How far the journal's index by kind reaches back.
+    /// The start of the journal's index by kind.
     KindIndexStart {} = 0x06, KindIndexStartRow = 205, ByItself;
 
     /// A user.
     User { user: UserId } = 0x10, UserRow = 17, ByItself;
-    /// Which user has the name now.
+    /// Maps a name to the user who currently has it.
     UserName<'a> { name: &'a str } = 0x11, UserNameRow = 18, ByItself;
     /// A session, by its token's hash.
     Session { token: TokenHash } = 0x12, SessionRow = 33, ByItself;
-    /// A session of the user, by the change that began it.
+    /// A session of the user, by the revision that created it.
     UserSession { user: UserId, began: Revision } = 0x13, UserSessionRow = 34, ByItself;
 
-    /// A user who is an admin: tells whether there is another one.
+    /// Marks a user as an admin. Used to check whether another admin exists.
     Admin { user: UserId } = 0x16, AdminRow = 47, WithUser;
-    /// A name that the user had before: it leads to him as long as he is there.
+    /// A former name of the user. It resolves to the user until the user is deleted.
     FormerName<'a> { user: UserId, name: &'a str } = 0x17, FormerNameRow = 48, WithUser;
-    /// With what the user may set a new password.
+    /// The token with which the user may set a new password.
     PasswordToken { user: UserId } = 0x18, PasswordTokenRow = 49, WithUser;
-    /// What happened to the user alone, by the change: see [`crate::own`].
+    /// A private event of the user, by revision. See [`crate::own`].
     Own { user: UserId, rev: Revision, index: u32 } = 0x19, OwnRow = 50, WithUser;
     /// A room that the user is invited to.
     UserInvitation { user: UserId, room: RoomId } = 0x1a, UserInvitationRow = 57, WithUser;
-    /// Somebody whom the user has blocked.
+    /// A block of `other` by `user`.
     Blocked { user: UserId, other: UserId } = 0x1b, BlockedRow = 58, WithUser;
-    /// A user whom somebody has blocked, or had.
+    /// Marks a user who has ever been blocked.
     Shunned { user: UserId } = 0x1c, ShunnedRow = 59, WithUser;
     /// The direct room of two people. `one` has the lower id.
     Direct { one: UserId, two: UserId } = 0x1d, DirectRow = 60, WithUser;
-    /// Somebody as another system names him.
+    /// Maps an external identity to its user.
     Identity<'a> { name: &'a str } = 0x1e, IdentityRow = 133, ByItself;
-    /// An identity that the user has.
+    /// An external identity of the user.
     UserIdentity<'a> { user: UserId, name: &'a str } = 0x1f, UserIdentityRow = 134, WithUser;
-    /// What the user keeps for himself: the keys.
+    /// The list of keys in the user's private data.
     DataKeys { user: UserId } = 0x14, DataKeysRow = 45, WithUser;
-    /// What lies under one of them.
+    /// One value in the user's private data.
     Data<'a> { user: UserId, key: &'a str } = 0x15, DataRow = 46, WithUser;
 
-    /// How far notifications have been claimed.
+    /// The position up to which changes have been claimed for push notifications.
     Notifier {} = 0x80, NotifierRow = 160, ByItself;
-    /// The key that signs web push.
+    /// The key that signs web push requests.
     PushKey {} = 0x81, PushKeyRow = 161, ByItself;
-    /// Where the user is notified.
+    /// The user's devices for push notifications.
     Devices { user: UserId } = 0x82, DevicesRow = 162, ByItself;
-    /// What the user wants to be notified of.
+    /// The user's push settings.
     Wishes { user: UserId } = 0x83, WishesRow = 163, WithUser;
     /// A user who is notified of all messages.
     Eager { user: UserId } = 0x84, EagerRow = 164, ByItself;
-    /// An answer in a thread that notifies nobody.
+    /// Marks an imported thread reply, which triggers no notifications.
     ImportedAnswer { room: RoomId, seq: Seq } = 0x85, ImportedAnswerRow = 165, WithMessage;
 
-    /// What of a room rarely changes: name, kind, title, attributes.
+    /// The fields of a room that rarely change: name, kind, title, attributes.
     Room { room: RoomId } = 0x20, RoomRow = 19, ByItself;
-    /// Which room has the name now.
+    /// Maps a name to the room that currently has it.
     RoomName<'a> { name: &'a str } = 0x21, RoomNameRow = 20, ByItself;
-    /// What of a room changes with every message: its last seq.
+    /// The fields of a room that change with every message, such as its last seq.
     RoomTail { room: RoomId } = 0x22, RoomTailRow = 21, ByItself;
-    /// A member, by his name, so that the list is ordered. The row says which user it was: a later
-    /// one of the same name is not a member.
+    /// A member, keyed by name so that the list is ordered. The row holds the user's id, so that a later user with the
+    /// same name is not a member.
     Member<'a> { room: RoomId, user: &'a str } = 0x23, MemberRow = 22, WithRoom;
-    /// A room that the user is a member of, by the room's name, so that the list is ordered. The
-    /// row says which room it was.
+    /// A room that the user is a member of, keyed by the room's name so that the list is ordered. The row holds the
+    /// room's id.
     UserRoom<'a> { user: UserId, room: &'a str } = 0x24, UserRoomRow = 23, ByItself;
 
-    /// Somebody who may not come into the room.
+    /// A user who is banned from the room.
     Ban { room: RoomId, user: UserId } = 0x26, BanRow = 61, WithRoom;
-    /// Somebody who may come into the room by himself.
+    /// A user who is invited to the room.
     Invitation { room: RoomId, user: UserId } = 0x27, InvitationRow = 62, WithRoom;
 
-    /// A room that does not keep all its messages.
+    /// Marks a room that has a retention limit.
     Forgetful { room: RoomId } = 0x28, ForgetfulRow = 128, WithRoom;
-    /// How far it is with redacting everything that somebody has said, by the change that began it.
+    /// The progress of redacting all messages of one sender, by the revision that started it.
     Purge { room: RoomId, began: Revision } = 0x29, PurgeRow = 129, WithRoom;
-    /// One of them that is not done.
+    /// Marks an unfinished `Purge`.
     Purging { room: RoomId, began: Revision } = 0x2a, PurgingRow = 130, WithRoom;
 
-    /// A room of more members than its deletion could tell.
+    /// A deleted room that had too many members to notify each of them.
     GoneRoom { room: RoomId } = 0x25, GoneRoomRow = 51, ByItself;
 
     /// A message.
     Message { room: RoomId, seq: Seq } = 0x30, MessageRow = 24, WithRoom;
     /// The message that a sender first sent under a `client_id`.
     ClientId<'a> { room: RoomId, sender: UserId, client_id: &'a str } = 0x31, ClientIdRow = 25, WithRoom;
-    /// What happened in a room besides messages: the event number `index` (from 0) of a revision.
+    /// A room event other than a send. `index` numbers the events of a revision, from 0.
     Feed { room: RoomId, rev: Revision, index: u32 } = 0x32, FeedRow = 26, WithRoom;
-    /// An earlier text of a message, under the change that brought it.
+    /// An earlier text of a message, by the revision that set it.
     MessageRevision { room: RoomId, seq: Seq, rev: Revision } = 0x33, MessageRevisionRow = 32, WithMessage;
 
-    /// How many have reacted to a message with what.
+    /// The reactions to a message, each with its count.
     Reactions { room: RoomId, seq: Seq } = 0x34, ReactionsRow = 42, WithMessage;
-    /// The reactions of one user.
+    /// One user's reactions to a message.
     Reacted { room: RoomId, seq: Seq, user: UserId } = 0x35, ReactedRow = 43, WithMessage;
     /// A pinned message.
     Pin { room: RoomId, seq: Seq } = 0x36, PinRow = 44, WithMessage;
-    /// A message that calls the user; under root's id, everybody in the room.
+    /// A message that mentions the user. Root's id stands for a mention of the whole room.
     Mention { room: RoomId, user: UserId, seq: Seq } = 0x37, MentionRow = 52, WithRoom;
 
-    /// How many answers a message has in a thread of its own.
+    /// The thread under a message, with its number of replies.
     Thread { room: RoomId, seq: Seq } = 0x38, ThreadRow = 53, WithRoom;
-    /// One of them.
+    /// A reply in a thread.
     Answer { room: RoomId, thread: Seq, seq: Seq } = 0x39, AnswerRow = 54, WithRoom;
-    /// A thread by its last answer, so that the list is ordered.
+    /// A thread, keyed by its last reply so that the list is ordered.
     LastAnswer { room: RoomId, seq: Seq } = 0x3a, LastAnswerRow = 55, WithRoom;
     /// How far a member has read a thread.
     ThreadRead { room: RoomId, user: UserId, thread: Seq } = 0x3b, ThreadReadRow = 56, WithRoom;
-    /// An answer that mentions the member. It stays until the member has read the thread that far.
+    /// A thread reply that mentions the member. It is kept until the member has read the thread that far.
     ThreadMention { room: RoomId, user: UserId, thread: Seq, seq: Seq } = 0x3d, ThreadMentionRow = 207, WithRoom;
 
     /// A user who has reported the message.
     Reported { room: RoomId, seq: Seq, user: UserId } = 0x3c, ReportedRow = 131, WithMessage;
 
-    /// Bytes that files have.
+    /// A file content, by its digest.
     Content { digest: Digest } = 0x70, ContentRow = 140, ByItself;
-    /// The same, by the change with which they became kept.
+    /// A file content, by the revision that added it.
     Kept { since: Revision } = 0x71, KeptRow = 141, ByItself;
-    /// An upload.
+    /// An uploaded file.
     File { file: FileId } = 0x72, FileRow = 142, ByItself;
-    /// A room in which messages name the file.
+    /// A room whose messages refer to the file.
     FileRoom { file: FileId, room: RoomId } = 0x73, FileRoomRow = 143, ByItself;
-    /// The same, by the room. It outlives the room, until the sweep has released the file.
+    /// The reverse index of `FileRoom`. It outlives the room until the sweep has released the file.
     RoomFile { room: RoomId, file: FileId } = 0x74, RoomFileRow = 144, ByItself;
-    /// A deleted room that still has such rows.
+    /// A deleted room that still has `RoomFile` rows.
     DroppedRoom { room: RoomId } = 0x75, DroppedRoomRow = 145, ByItself;
-    /// The queue in which files that nothing names are removed.
+    /// The removal queue of files without references.
     Unnamed { goes_ms: u64, file: FileId } = 0x76, UnnamedRow = 146, ByItself;
-    /// What counts against the user's quota.
+    /// The size and number of the user's files, for the quota.
     Usage { user: UserId } = 0x77, UsageRow = 147, WithUser;
 
-    /// What was decided under an idempotency key. The caller is a user, or root.
+    /// The result stored under an idempotency key. The caller is a user or root.
     Dedup<'a> { caller: UserId, key: &'a str } = 0x40, DedupRow = 27, ByItself;
-    /// The queue in which dedup records expire.
+    /// The expiry queue of `Dedup` records.
     DedupExpiry<'a> { expires_ms: u64, caller: UserId, key: &'a str } = 0x41, DedupExpiryRow = 28, ByItself;
-    /// The queue in which all else expires: see [`Expiring`].
+    /// The expiry queue for everything in [`Expiring`].
     Expiry { at_ms: u64, what: Expiring } = 0x42, ExpiryRow = 31, ByItself;
 
-    /// A message that somebody has reported, by the change.
+    /// A report about a message, by the revision that created it.
     Report { rev: Revision } = 0x43, ReportRow = 132, ByItself;
 
-    /// A lock: who holds it.
+    /// A lock and its exclusive holder.
     Lock { lock: LockId } = 0x50, LockRow = 35, ByItself;
-    /// Which lock has the name.
+    /// Maps a name to its lock.
     LockName<'a> { name: &'a str } = 0x51, LockNameRow = 36, ByItself;
-    /// Somebody who waits for the lock, by the change with which he began to: first come, first served.
+    /// A waiter for the lock, keyed by the revision at which it began to wait, so that waiters are served in order.
     Waiter { lock: LockId, since: Revision } = 0x52, WaiterRow = 37, ByItself;
-    /// The same, by the node at which he waits.
+    /// A lock waiter, indexed by the node on which it waits.
     HomeWaiter { node: u64, lock: LockId, since: Revision } = 0x53, HomeWaiterRow = 38, ByItself;
-    /// Somebody who holds the lock together with others.
+    /// A holder of a shared lock.
     Sharer { lock: LockId, token: FencingToken } = 0x54, SharerRow = 170, ByItself;
-    /// The same, by the change with which the sharer asked.
+    /// A holder of a shared lock, indexed by the revision of its request.
     SharerSince { lock: LockId, since: Revision } = 0x55, SharerSinceRow = 171, ByItself;
 
-    /// What is counted of all elections.
+    /// Counters over all elections.
     Elections {} = 0x56, ElectionsRow = 172, ByItself;
-    /// An election: who leads.
+    /// An election and its leader.
     Election<'a> { name: &'a str } = 0x57, ElectionRow = 173, ByItself;
-    /// A candidate, by the changes that made the election and the candidate.
+    /// A candidate, by the revisions that created the election and the candidate.
     Candidate { election: Revision, since: Revision } = 0x58, CandidateRow = 174, ByItself;
 
     /// A record, by its collection and key: see `joined`.
     Record<'a> { name: &'a str } = 0x90, RecordRow = 175, ByItself;
-    /// A record with a ttl, by its last change.
+    /// A record with a ttl, by the revision of its last change.
     RecordTimer { rev: Revision } = 0x91, RecordTimerRow = 176, ByItself;
 
-    /// What is counted of all services.
+    /// Counters over all services.
     Services {} = 0x92, ServicesRow = 177, ByItself;
     /// A service that has instances.
     Service<'a> { name: &'a str } = 0x93, ServiceRow = 178, ByItself;
     /// An instance, by its service and name: see `joined`.
     Instance<'a> { name: &'a str } = 0x94, InstanceRow = 179, ByItself;
-    /// The same, by its last change.
+    /// An instance's expiry timer, by the revision of the instance's last change.
     InstanceTimer { rev: Revision } = 0x95, InstanceTimerRow = 180, ByItself;
 
-    /// What a revision changed that the journal cannot name by a number.
+    /// The name of an object that a revision changed, for objects that have no numeric id for the journal.
     Named { rev: Revision, index: u32 } = 0xa0, NamedRow = 200, ByItself;
-    /// A consumer group or a hook: its settings.
+    /// The settings of a consumer group or a hook.
     Queue<'a> { kind: u32, name: &'a str } = 0xa1, QueueRow = 201, ByItself;
-    /// Its place in the journal and its pending changes, by the change that made it.
+    /// A queue's cursor and pending changes, by the revision that created the queue.
     Window { queue: Revision } = 0xa2, WindowRow = 202, ByItself;
-    /// A change that it has given up.
+    /// A dead letter of a queue.
     Dead { queue: Revision, rev: Revision, index: u32 } = 0xa3, DeadRow = 203, ByItself;
     /// An incoming hook, by the hash of its secret.
     Incoming { room: RoomId, token: TokenHash } = 0xa4, IncomingRow = 204, WithRoom;
 
-    /// What an entry of the log did, by its first revision.
+    /// The changes of a log entry, by its first revision.
     Journal { rev: Revision } = 0x60, JournalRow = 39, ByItself;
     /// A block of revisions in which the journal has a change of this kind.
     KindBlock { kind: u32, block: u64 } = 0x64, KindBlockRow = 206, ByItself;
-    /// What the audit says of a revision.
+    /// The audit records of a revision.
     Audit { rev: Revision } = 0x63, AuditRow = 136, ByItself;
-    /// When changes were made: the hours of the replicated clock in which there was one.
+    /// An hour of the replicated clock in which changes were made. Used to find revisions by age.
     Hour { hour: u64 } = 0x62, HourRow = 63, ByItself;
-    /// How far a follower of the journal has come.
+    /// The cursor of a journal follower.
     Place<'a> { name: &'a str } = 0x61, PlaceRow = 41, ByItself;
 }
 
-/// What expires.
+/// An item in the expiry queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Expiring {
-    /// What is held expires, or what is free is forgotten.
+    /// A held lock loses its holder, and a free lock is deleted.
     Lock(LockId),
     Waiter(LockId, Revision),
     Session(UserId, Revision),
@@ -365,7 +368,7 @@ pub enum Expiring {
     Instance(Revision),
 }
 
-/// What expires, in the key of the queue. Tags are never reused.
+/// The tags of the `Expiring` variants in the expiry queue's keys. Tags are never reused.
 mod expiring {
     pub(super) const LOCK: u8 = 1;
     pub(super) const WAITER: u8 = 2;
@@ -376,18 +379,19 @@ mod expiring {
     pub(super) const INSTANCE: u8 = 7;
 }
 
-/// A name and a text as the one text that a key can have. No name has a `/`, so all with the same name lie together.
+/// Joins a name and a text, because a key can have only one text field. Names cannot contain `/`, so all keys with the
+/// same name are adjacent.
 pub(crate) fn joined(name: &str, text: &str) -> String {
     format!("{name}/{text}")
 }
 
-/// The parts that [`joined`] was given.
+/// Splits a text that [`joined`] produced.
 pub(crate) fn parted(text: &str) -> Result<(&str, &str), Fatal> {
     let parts = text.split_once('/');
     parts.ok_or_else(|| Fatal::Corrupt(format!("malformed key: {text:?}")))
 }
 
-/// Keys that lie together: all of one type, or those of them that begin with the same fields.
+/// A contiguous range of keys: all keys of one type, or those that begin with the same fields.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Group {
     tag: u8,
@@ -402,12 +406,12 @@ impl Group {
         }
     }
 
-    /// `first` is the key's first field, or a pair of its first two.
+    /// Selects the keys that begin with `first`, which is the key's first field or a pair of its first two fields.
     pub(crate) fn of<'k, K: Place<'k>>(first: impl First) -> Self {
         Self::with_tag(K::TAG, first)
     }
 
-    /// Of keys that have only a text: those whose text begins so.
+    /// Selects the keys whose text begins with `text`. Only for keys that have no other field.
     pub(crate) fn beginning<'k, K: Place<'k>>(text: &str) -> Self {
         Self {
             tag: K::TAG,
@@ -421,7 +425,7 @@ impl Group {
         Self { tag, first: writer.0 }
     }
 
-    /// All keys of the group: `start <= key < end`.
+    /// Returns the group's key range: `start <= key < end`.
     pub(crate) fn range(&self, space: SpaceId) -> Range<Vec<u8>> {
         let mut start = Writer::new(space, self.tag);
         start.bytes(&self.first);
@@ -430,13 +434,13 @@ impl Group {
     }
 }
 
-/// What goes with a user when he is deleted.
+/// Returns the key groups that are deleted with a user.
 pub(crate) fn of_user(user: UserId) -> impl Iterator<Item = Group> {
     let theirs = GOES.iter().filter(|(_, goes)| *goes == Goes::WithUser);
     theirs.map(move |(tag, _)| Group::with_tag(*tag, user))
 }
 
-/// What goes with a room when it is deleted.
+/// Returns the key groups that are deleted with a room.
 pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = Group> {
     let theirs = GOES
         .iter()
@@ -444,13 +448,13 @@ pub(crate) fn of_room(room: RoomId) -> impl Iterator<Item = Group> {
     theirs.map(move |(tag, _)| Group::with_tag(*tag, room))
 }
 
-/// What goes with a message's content.
+/// Returns the key groups that are deleted when a message is redacted.
 pub(crate) fn of_message(room: RoomId, seq: Seq) -> impl Iterator<Item = Group> {
     let theirs = GOES.iter().filter(|(_, goes)| *goes == Goes::WithMessage);
     theirs.map(move |(tag, _)| Group::with_tag(*tag, (room, seq)))
 }
 
-/// What belongs to messages from one seq to another, which is not among them.
+/// Returns the key ranges of the messages `from..to` and of the rows that belong to them.
 pub(crate) fn of_messages(space: SpaceId, room: RoomId, from: Seq, to: Seq) -> impl Iterator<Item = Range<Vec<u8>>> {
     let own = [
         <at::Message as Place>::TAG,
@@ -531,7 +535,7 @@ impl<'a> Part<'a> for &'a str {
         writer.bytes(self.as_bytes());
     }
 
-    /// The rest.
+    /// Reads the rest of the key.
     fn read(reader: &mut Reader<'a>) -> Option<Self> {
         std::str::from_utf8(std::mem::take(&mut reader.0)).ok()
     }
@@ -603,7 +607,7 @@ impl<P: for<'a> Part<'a>, Q: for<'a> Part<'a>> First for (P, Q) {
     }
 }
 
-/// The smallest key that is above every key with the prefix.
+/// Returns the smallest key that is greater than every key with the prefix.
 fn after_prefix(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.last_mut() {
@@ -616,8 +620,8 @@ fn after_prefix(prefix: &[u8]) -> Vec<u8> {
     unreachable!("a prefix has a tag, and no tag is 255")
 }
 
-/// The longest key without text at its end has 29 bytes, names are mostly short, and a sender's key of a message is often a UUID
-/// behind 21 bytes.
+/// The initial capacity of a key's buffer. Most keys fit: names are usually short, and a `ClientId` key is often 21
+/// bytes plus a UUID. Keys without text have at most 45 bytes.
 const KEY_BYTES_TYPICAL: usize = 64;
 
 pub(crate) struct Writer(Vec<u8>);
@@ -669,7 +673,7 @@ mod tests {
         }
     }
 
-    /// A key as plain values: its tag's rank, its numbers, its text. Sorts as keys must.
+    /// A key as plain values: the rank of its tag, its numbers and its text. Encoded keys must sort like this tuple.
     type Fields = (u8, Vec<u64>, String);
 
     fn key((tag, numbers, text): &Fields) -> Key<'_> {
@@ -756,7 +760,7 @@ mod tests {
                 10 | 14 => (2, true),
                 _ => (3, false),
             };
-            // Fields that the key does not have are the same everywhere, so that they do not sort.
+            // Clear the fields that the key does not have, so that they do not affect the order.
             let mut numbers = vec![a, b, c];
             numbers[count..].fill(0);
             (tag, numbers, if has_text { text } else { String::new() })
@@ -846,7 +850,7 @@ mod tests {
         );
     }
 
-    /// Stored keys must be found again by every later version.
+    /// The encoding must never change, so that later versions still find stored keys.
     #[test]
     fn golden() {
         let hex = |key: Key<'_>| {
@@ -969,7 +973,7 @@ mod tests {
         );
     }
 
-    /// A session's token sorts by its bytes, a user's sessions by when they began, and what expires by its time.
+    /// Session tokens sort by their bytes, a user's sessions by their start, and the expiry queue by time.
     #[test]
     fn sessions_sort_as_they_must_and_stay_in_their_group() {
         let space = SpaceId::MAIN;
@@ -977,7 +981,7 @@ mod tests {
             let bytes: Vec<_> = keys.iter().map(|key| key.encode(space)).collect();
             for (bytes, key) in bytes.iter().zip(keys) {
                 assert_eq!(Key::decode(bytes), Some((space, *key)));
-                // Neither less nor more.
+                // A key with a missing or extra byte is rejected.
                 assert_eq!(Key::decode(&bytes[..bytes.len() - 1]), None);
                 assert_eq!(Key::decode(&[bytes.as_slice(), &[0]].concat()), None);
             }

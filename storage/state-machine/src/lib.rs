@@ -1,9 +1,8 @@
 //! The rules of Quorate: users, rooms, members, messages, sessions and locks, as pure functions over a key-value view.
 //!
-//! This crate knows no disk, no network, no clock, no randomness and no async. It is what every
-//! replica runs over the same commands in the same order, so two replicas hold the same bytes.
-//! Start reading at [`mod@apply`] (what a command does) and [`mod@query`] (what a read answers), then
-//! [`keys`] (where things lie).
+//! This crate uses no disk, network, clock, randomness or async. Every replica runs it over the same commands in the
+//! same order, so all replicas hold the same bytes. Start reading at [`mod@apply`] (commands) and [`mod@query`]
+//! (reads), then [`keys`] (the layout of the state).
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

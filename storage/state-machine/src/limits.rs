@@ -1,101 +1,102 @@
-//! The bounds of the contract, with their reasons. The API checks them first; apply checks again.
+//! The limits of the API contract, with their reasons. The API checks them first, and apply checks them again.
 
-/// Names of users, rooms and locks, in bytes of UTF-8.
+/// The maximum length of the names of users, rooms and locks, in bytes of UTF-8.
 pub const NAME_BYTES_MAX: usize = 128;
-/// A message's text: 64 KiB, so that a page of 500 stays below 32 MiB.
+/// The maximum size of a message's text: 64 KiB, so that a page of 500 stays below 32 MiB.
 pub const TEXT_BYTES_MAX: usize = 64 << 10;
-/// Messages of one batch.
+/// The maximum number of messages in a batch.
 pub const BATCH_MESSAGES_MAX: usize = 1000;
-/// `client_id` and idempotency keys, in bytes.
+/// The maximum length of a `client_id` or an idempotency key, in bytes.
 pub const KEY_BYTES_MAX: usize = 128;
-/// A list's page.
+/// The maximum number of items in a page of a list.
 pub const LIMIT_MAX: u32 = 500;
-/// Rooms of which one request says how far they are read.
+/// The maximum number of rooms in one request that sets read receipts.
 pub const ROOMS_READ_MAX: usize = 500;
-/// What a node adds to the audit at once.
+/// The maximum number of audit notes in one command.
 pub const AUDIT_NOTES_MAX: usize = 128;
-/// Users that one request names.
+/// The maximum number of users that one request can look up.
 pub const USERS_FOUND_MAX: usize = 100;
 pub const LIMIT_DEFAULT: u32 = 50;
-/// A request body, which is also the largest command.
+/// The maximum size of a request body, and therefore of a command.
 pub const BODY_BYTES_MAX: usize = 4 << 20;
 
-/// A message's kind: a name that is chosen from a handful, so shorter than others.
+/// The maximum length of a message's kind. Kinds come from a small set, so this is shorter than for other names.
 pub const KIND_BYTES_MAX: usize = 64;
-/// A user's display name: two lines of text.
+/// The maximum length of a user's display name: about two lines of text.
 pub const DISPLAY_NAME_BYTES_MAX: usize = 256;
-/// RFC 5321: the longest address that mail can be sent to.
+/// The longest address that mail can be sent to (RFC 5321).
 pub const EMAIL_BYTES_MAX: usize = 254;
-/// An argon2id hash in PHC form takes about 100.
+/// The maximum length of a password hash. An argon2id hash in PHC form takes about 100 bytes.
 pub const PASSWORD_HASH_BYTES_MAX: usize = 512;
-/// The address of a picture.
+/// The maximum length of an avatar's URL.
 pub const AVATAR_BYTES_MAX: usize = 2048;
-/// A room's title: a few lines of text.
+/// The maximum length of a room's title: a few lines of text.
 pub const TITLE_BYTES_MAX: usize = 1024;
-/// Attributes as canonical JSON: they are read with every list, so a page of 500 stays at 8 MiB.
+/// The maximum size of attributes as canonical JSON. Lists include them, and this keeps a page of 500 within 8 MiB.
 pub const ATTRIBUTES_BYTES_MAX: usize = 16 << 10;
-/// Attributes of a message: what a program shows in place of its text, so as long as a text.
+/// The maximum size of a message's attributes. Clients may show them instead of the text, so they have the same limit.
 pub const MESSAGE_ATTRIBUTES_BYTES_MAX: usize = TEXT_BYTES_MAX;
-/// Members that a room is created with, so that one command writes a bounded number of rows.
+/// The maximum number of members in a new room, so that one command writes a bounded number of rows.
 pub const NEW_ROOM_MEMBERS_MAX: usize = 1000;
-/// The end of the year 9999, the last time that RFC 3339 can write.
+/// The end of the year 9999, the latest time that RFC 3339 can represent.
 pub const TIME_MS_MAX: u64 = 253_402_300_799_999;
 
-/// Memberships that one command ends: about four small rows each. A user with more of them cannot
-/// be deleted before he has left some; of a deleted room the index rows of further members stay,
-/// and are skipped by whoever reads them.
+/// The maximum number of memberships that one command ends, at about four small rows each. A user with more must leave
+/// some rooms before they can be deleted. Deleting a larger room leaves the index rows of the remaining members behind,
+/// and readers skip them.
 pub const MEMBERSHIPS_ENDED_MAX: usize = 10_000;
 
 /// How long an idempotency key is remembered, on the replicated clock: 24 hours.
 pub const DEDUP_TTL_MS: u64 = 24 * 60 * 60 * 1000;
-/// Idempotency keys that are remembered at once. A record and its place in the queue of expiry
-/// take about 100 bytes, so the table stays below 2 GB of disk, and 185 new keys a second can be
-/// taken the whole day. At the bound new keys are refused as rate limited; none is forgotten early.
+/// The maximum number of stored idempotency keys. A record and its entry in the expiry queue take about 100 bytes, so
+/// the table stays below 2 GB on disk. This allows 185 new keys per second all day. At the limit, new keys are refused
+/// as rate limited, and no key is deleted early.
 pub const DEDUP_RECORDS_MAX: u64 = 16_000_000;
-/// Expired records that one command sweeps. More than the one that it may add, so that the table
-/// shrinks.
+/// The maximum number of expired records that one command sweeps. A command adds at most one, so the table can shrink.
 pub const DEDUP_SWEPT_MAX: usize = 4;
 
-/// A lock's ttl. Below the shortest, a renewal over a network would be a matter of luck; above the longest, a
-/// dead holder is in everybody's way.
+/// The range of a lock's ttl. With a shorter ttl, renewals over a network would be unreliable. With a longer one, a
+/// crashed holder would block others for too long.
 pub const LOCK_TTL_MS_MIN: u64 = 100;
 pub const LOCK_TTL_MS_MAX: u64 = 3_600_000;
-/// How long somebody may wait for a lock: as long as it can be held without a renewal.
+/// The maximum wait for a lock. It equals the longest time that a lock can be held without a renewal.
 pub const LOCK_WAIT_MS_MAX: u64 = LOCK_TTL_MS_MAX;
-/// What a holder says of himself, as JSON: it is read with every list.
+/// The maximum size of the JSON data that a holder attaches to a lock. It is small because lists include it.
 pub const LOCK_DATA_BYTES_MAX: usize = 4 << 10;
-/// The owner of a lock: a label for people, as long as a name.
+/// The maximum length of a lock's owner, which is a label for humans.
 pub const LOCK_OWNER_BYTES_MAX: usize = NAME_BYTES_MAX;
-/// Who waits for one lock. At the bound more are refused as rate limited: the one behind a thousand others is
-/// better told now. One command may have to walk over all of them.
+/// The maximum number of waiters for one lock. Further requests are refused as rate limited, which is better than
+/// waiting behind a thousand others. One command may have to scan all waiters.
 pub const LOCK_WAITERS_MAX: u32 = 1000;
-/// Of those who wait, so many are shown; their number is always.
+/// The maximum number of waiters that a query lists. The total count is always reported.
 pub const LOCK_WAITERS_SHOWN_MAX: usize = 100;
-/// Locks, held or not: some 200 bytes each. At the bound new names are refused as rate limited.
+/// The maximum number of locks, held or free, at about 200 bytes each. At the limit, new names are refused as rate
+/// limited.
 pub const LOCKS_MAX: u64 = 1_000_000;
-/// A lock that nobody holds is forgotten after this time on the replicated clock: its last token is no longer
-/// shown. Tokens grow all the same, because they are made of revisions.
+/// How long a free lock is kept, on the replicated clock. After that, its last token is no longer shown. Later tokens
+/// are still larger, because they are derived from revisions.
 pub const LOCK_KEPT_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// A session, on the replicated clock.
+/// The range of a session's lifetime, on the replicated clock.
 pub const SESSION_TTL_MS_MIN: u64 = 1000;
 pub const SESSION_TTL_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1000;
-/// Sessions of one user. At the bound a new one ends the oldest, so that nobody is locked out.
+/// The maximum number of sessions per user. At the limit, a new session ends the oldest, so the user is never locked
+/// out.
 pub const USER_SESSIONS_MAX: usize = 100;
-/// The device that a session is for: a label.
+/// The maximum length of a session's device label.
 pub const DEVICE_BYTES_MAX: usize = 128;
 
-/// Systems that can sign a user in: his company's, and a few that an app offers.
+/// The maximum number of external identities per user: enough for a company login and a few that an app offers.
 pub const USER_IDENTITIES_MAX: usize = 10;
-/// Who signs their tokens: a URL.
+/// The maximum length of a token's issuer, which is usually a URL.
 pub const ISSUER_BYTES_MAX: usize = 512;
-/// Whom they mean: OpenID Connect allows no more.
+/// The maximum length of a token's subject. OpenID Connect has the same limit.
 pub const SUBJECT_BYTES_MAX: usize = 255;
 
-/// Earlier texts of one message. At the bound an edit is refused as a conflict.
+/// The maximum number of earlier texts of one message. At the limit, an edit is refused as a conflict.
 pub const MESSAGE_REVISIONS_MAX: usize = 1000;
 
-/// What has expired and is swept by one entry: bounds the time that applying it takes.
+/// The maximum number of expired items that one tick sweeps. It bounds the time to apply the tick.
 pub const TICK_SWEPT_MAX: usize = 256;
 
 const _: () = assert!(LOCK_WAITERS_SHOWN_MAX <= LOCK_WAITERS_MAX as usize);

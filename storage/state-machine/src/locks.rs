@@ -1,15 +1,15 @@
 //! Locks: exclusive or shared, with a ttl on the replicated clock and a fencing token for each grant.
 //!
-//! - A lock is held until it is given back or its ttl is over. An entry whose clock has reached the end finds
-//!   it free, swept or not.
-//! - Who waits is served first come, first served, in the entry in which the lock becomes free; nobody is
-//!   granted anything after his deadline, or after he was given up.
-//! - Sharers and the others wait in one queue. So a sharer does not overtake somebody who waits to hold the lock alone, and
-//!   sharers at the head of the queue are granted together, each in a revision of its own.
-//! - The token is made of the revision of the grant, so a later grant's is larger, on every lock and for ever.
-//!   `check_held` compares it in the entry of the write that it guards.
-//! - Under an idempotency key a wait is one wait, however often it is asked for. Once it was asked for twice, the end
-//!   of a connection ends nothing any more: which of them its owner listens at, nobody can know.
+//! - A lock is held until it is released or its ttl expires. Once an entry's clock reaches the expiry time, the lock
+//!   counts as free, even before it is swept.
+//! - Waiters are served in order of arrival, in the entry in which the lock becomes free. A waiter never gets the lock
+//!   after its deadline or after it was abandoned.
+//! - Shared and exclusive requests wait in one queue, so a shared request does not overtake an exclusive one. Shared
+//!   requests at the head of the queue are granted together, each in its own revision.
+//! - A token is derived from the revision of its grant, so later grants always have larger tokens, across all locks.
+//!   `check_held` checks the token in the same entry as the write that it guards.
+//! - Requests with the same idempotency key share one wait. Once a request has been repeated, a closed connection no
+//!   longer cancels the wait, because it is unknown which connection the client still uses.
 
 mod breaking;
 mod holding;
@@ -48,19 +48,19 @@ use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::View;
 use crate::{elections, fields, names};
 
-// A lock is forgotten only after its sharers have expired.
+// All shared holders must expire before their lock is deleted.
 const _: () = assert!(LOCK_TTL_MS_MAX < LOCK_KEPT_MS);
 
-/// Takes the lock if it is free; else waits for it, if the caller wants to.
+/// Acquires a lock exclusively. If the lock is not free, waits for up to `wait_ms`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AcquireLock {
     pub lock: String,
     pub owner: String,
-    /// Counted from the grant, on the replicated clock.
+    /// The lock's ttl, counted from the grant on the replicated clock.
     pub ttl_ms: u64,
-    /// 0: now or never.
+    /// How long to wait for the lock. With 0, the request is refused at once if the lock is not free.
     pub wait_ms: u64,
-    /// A JSON value as text, for those who look at the lock.
+    /// A JSON value as text, which readers of the lock can see.
     pub data: Option<String>,
     pub waiter: WaiterId,
     pub home: Home,
@@ -103,7 +103,7 @@ impl Again for AcquireLock {
         }
     }
 
-    /// Writes down who asks now.
+    /// Replays the response, and records that the client has repeated its request, possibly on another node.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Acquired, Stop> {
         match kept {
             Decided::LockWaiting { lock, since } => {
@@ -124,12 +124,12 @@ impl Again for AcquireLock {
     }
 }
 
-/// The lock's ttl begins again.
+/// Restarts the ttl of a held lock.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RenewLock {
     pub lock: String,
     pub token: FencingToken,
-    /// None: the one that it was taken with.
+    /// The new ttl. `None` means the ttl with which the lock was acquired.
     pub ttl_ms: Option<u64>,
 }
 
@@ -137,7 +137,7 @@ impl Rules for RenewLock {
     const TRAITS: Traits = Traits {
         since: LOCKS_SESSIONS_EDITS,
         long: false,
-        // Writes over what is there: a full disk must not cost those who hold locks what they hold.
+        // A renewal overwrites existing rows, and a full disk must not make holders lose their locks.
         frees_space: true,
     };
 
@@ -192,7 +192,7 @@ impl Again for RenewLock {
     }
 }
 
-/// Gives the lock back; whoever's turn it is has it from this entry on.
+/// Releases a lock. The next waiter gets it in the same entry.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReleaseLock {
     pub lock: String,
@@ -218,7 +218,8 @@ impl Rules for ReleaseLock {
     }
 }
 
-/// `If-Lock`: the write goes through only with the token of a present holder, or of the leader of the election of this name.
+/// Checks `If-Lock`. The token must belong to a current holder of the lock, or to the leader of the election with this
+/// name.
 pub(crate) fn check_held<V: View>(context: &Context<'_, V>, wanted: &IfLock) -> Result<(), Stop> {
     let (read, now_ms) = (context.read(), context.now_ms());
     let found = find(&read, &wanted.name)?;
@@ -236,7 +237,8 @@ pub(crate) fn check_held<V: View>(context: &Context<'_, V>, wanted: &IfLock) -> 
     Err(lost(&wanted.name, wanted.token))
 }
 
-/// A transaction's condition: the lock is as it was at a revision; with none, nobody holds it.
+/// Evaluates a transaction's condition on a lock. Returns whether the lock is unchanged since `rev`, or whether it is
+/// free if `rev` is `None`.
 pub(crate) fn is_at<V: View>(
     read: &Reader<'_, V>,
     name: &str,
@@ -247,15 +249,15 @@ pub(crate) fn is_at<V: View>(
         return Ok(rev.is_none());
     };
     let live = holders(read, id, &row, now_ms)?.len();
-    // A holder whose time is over is a change, also before the sweep gives it a revision.
+    // An expired holder counts as a change, even before the sweep has given it a revision.
     let counted = usize::from(row.holder.is_some()) + row.sharers.0.count as usize;
     Ok(rev.map_or(live == 0, |rev| rev == row.rev && live == counted))
 }
 
-/// The time of a lock is over: a held one goes on to whoever's turn it is, a free one is forgotten.
+/// Handles a lock's timer. A held lock passes to the next waiter, and a free lock is deleted.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Result<(), Stop> {
     let mut row = must_lock(context, id)?;
-    // The same sweep has removed a sharer, and so moved the time.
+    // The same sweep may have removed a shared holder, which moves the timer.
     if row.timer_ms > context.now_ms() {
         return Ok(());
     }
@@ -274,7 +276,7 @@ pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, id: LockId) -> Resul
     Ok(())
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: LockMode) -> Result<Done<Acquired>, Stop> {
     let found = find(&context.read(), &asked.lock)?;
@@ -332,7 +334,7 @@ fn acquire<V: View>(context: &mut Context<'_, V>, asked: AcquireLock, mode: Lock
     Ok(Done::new(Acquired::Waiting(LockWaiting { lock: id, since })))
 }
 
-/// The lock that a path names, its row and the holder with this token, who must be the caller unless that is an admin.
+/// Returns the named lock's id and row, and the holder with this token. The caller must be that holder or an admin.
 fn own<V: View>(
     context: &Context<'_, V>,
     name: &str,
@@ -342,7 +344,7 @@ fn own<V: View>(
     let Some((id, row)) = find(&read, name)? else {
         return Err(Refusal::NoLock { lock: name.to_owned() }.into());
     };
-    // First, because the lock may be another's by now.
+    // Check for a break first, because another user may hold the lock by now.
     breaking::check_not_broken(&row, token)?;
     let named = holder_with(&read, id, &row, token, now_ms)?;
     let exclusive = row.holder.as_ref().filter(|holder| holder.expires_ms > now_ms);
@@ -374,9 +376,9 @@ fn lost(name: &str, token: FencingToken) -> Stop {
     Refusal::LockLost { lock, token }.into()
 }
 
-/// What is left of a grant: nothing, if the lock has another holder or none. The time that was decided says too
-/// much: the lock may have been given back since, by the node at which nobody waited any more, and its holder
-/// would believe that he has it.
+/// Returns the remaining ttl of the grant with this token, or 0 if that grant has ended. A replay cannot use the stored
+/// expiry time. The node may have released the lock because the client had disconnected, and the client would then
+/// wrongly believe that it holds the lock.
 fn left_of<V: View + ?Sized>(read: &Reader<'_, V>, name: &str, token: FencingToken, now_ms: u64) -> Result<u64, Fatal> {
     let Some((id, row)) = find(read, name)? else {
         return Ok(0);

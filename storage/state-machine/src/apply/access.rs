@@ -1,18 +1,18 @@
-//! Who may do what. Root and admins pass every check. Users may read each other, and change or delete only
-//! themselves; only admins and root make users. In a room:
+//! Permission checks. Root and admins pass every check. Users may read each other's profiles, but may change or delete
+//! only their own. Only admins and root create users. In a room:
 //!
-//! | | owner | moderator | member | stranger |
+//! | | owner | moderator | member | non-member |
 //! |---|---|---|---|---|
 //! | read, send | yes | yes | yes | in a public room |
 //! | change title and attributes | yes | yes | no | no |
 //! | delete the room | yes | no | no | no |
-//! | add or invite a member | yes | yes | no | himself, where anybody may join or he is invited |
-//! | give another role, or add with one | yes | no | a lesser one to himself | no |
-//! | remove a member | yes | plain members | himself | no |
-//! | ban strangers and plain members | yes | yes | no | no |
-//! | edit a message | his own | his own | his own | his own, in a public room |
-//! | call everybody | yes | yes | no | no |
-//! | redact a message | yes | yes | his own | his own, in a public room |
+//! | add or invite a member | yes | yes | no | only themselves, if the room is open or they are invited |
+//! | change a role, or add a member with a role | yes | no | only to lower their own | no |
+//! | remove a member | yes | plain members | only themselves | no |
+//! | ban non-members and plain members | yes | yes | no | no |
+//! | edit a message | their own | their own | their own | their own, in a public room |
+//! | mention the whole room | yes | yes | no | no |
+//! | redact a message | yes | yes | their own | their own, in a public room |
 
 use crate::bans;
 use crate::entity::{Role, RoomKind};
@@ -22,13 +22,13 @@ use crate::rejection::Stop;
 use crate::rows::RoomNameRow;
 use crate::view::View;
 
-/// The caller and the room that he wants to do something in.
+/// The caller's rights in one room.
 pub(crate) struct InRoom<'a> {
     name: &'a str,
     kind: RoomKind,
-    /// None: a stranger. Root counts as an owner.
+    /// `None` for a non-member. Root and admins count as owners.
     role: Option<Role>,
-    /// Anybody may become a member.
+    /// Whether any user may join without an invitation.
     is_open: bool,
 }
 
@@ -52,7 +52,7 @@ impl<'a> InRoom<'a> {
         self.check(self.moderates(), RoomRule::Change)
     }
 
-    /// May the caller decide who may join, and what is kept?
+    /// Checks that the caller may change the room's join rule and retention.
     pub(crate) fn check_settings(&self) -> Result<(), Stop> {
         self.check(self.role == Some(Role::Owner), RoomRule::Settings)
     }
@@ -61,7 +61,7 @@ impl<'a> InRoom<'a> {
         self.check(self.role == Some(Role::Owner), RoomRule::Delete)
     }
 
-    /// May the caller make someone, who is `now` and perhaps invited, `wanted`?
+    /// Checks that the caller may give the role `wanted` to a user whose current role is `now`.
     pub(crate) fn check_put(
         &self,
         himself: bool,
@@ -71,7 +71,7 @@ impl<'a> InRoom<'a> {
     ) -> Result<(), Stop> {
         let allowed = match (self.role, now) {
             (Some(Role::Owner), _) => true,
-            // Whoever is in may step down, or say again what he is.
+            // Members may lower their own role, or set the role that they already have.
             (Some(_), Some(now)) if himself => wanted.rank() <= now.rank(),
             (Some(Role::Moderator), None | Some(Role::Member)) => wanted == Role::Member,
             (None, None) if himself => (self.is_open || is_invited) && wanted == Role::Member,
@@ -80,7 +80,7 @@ impl<'a> InRoom<'a> {
         self.check(allowed, RoomRule::Members)
     }
 
-    /// May the caller remove someone who is `now`?
+    /// Checks that the caller may remove a member whose role is `now`.
     pub(crate) fn check_remove(&self, himself: bool, now: Role) -> Result<(), Stop> {
         let allowed = match self.role {
             Some(Role::Owner) => true,
@@ -91,24 +91,24 @@ impl<'a> InRoom<'a> {
         self.check(allowed, RoomRule::Members)
     }
 
-    /// May the caller ban someone who is `now`?
+    /// Checks that the caller may ban a user whose role is `now`.
     pub(crate) fn check_ban(&self, now: Option<Role>) -> Result<(), Stop> {
         let is_plain = matches!(now, None | Some(Role::Member));
         self.check(self.moderates() && is_plain, RoomRule::Ban)
     }
 
-    /// May the caller give a message another text? `own`: he sent it, or is root: nobody else puts words into
-    /// somebody's mouth.
+    /// Checks that the caller may edit a message. `own` is true if the caller is the sender, an admin or root. Room
+    /// owners and moderators cannot edit other users' messages.
     pub(crate) fn check_edit(&self, own: bool) -> Result<(), Stop> {
         self.check(own && self.inside(), RoomRule::Edit)
     }
 
-    /// May the caller take a message's content away?
+    /// Checks that the caller may redact a message. `own` is true if the caller is the sender.
     pub(crate) fn check_redact(&self, own: bool) -> Result<(), Stop> {
         self.check(self.moderates() || (own && self.inside()), RoomRule::Redact)
     }
 
-    /// May the caller call everybody in the room?
+    /// Checks that the caller may mention the whole room.
     pub(crate) fn check_call_everybody(&self) -> Result<(), Stop> {
         self.check(self.moderates(), RoomRule::CallEverybody)
     }
@@ -117,12 +117,12 @@ impl<'a> InRoom<'a> {
         self.role.is_some_and(|role| role.rank() >= Role::Moderator.rank())
     }
 
-    /// May he read the room and write to it?
+    /// Returns whether the caller may read the room and write to it.
     fn inside(&self) -> bool {
         self.kind == RoomKind::Public || self.role.is_some()
     }
 
-    /// A stranger to a room that is for members is told so; everybody else, that it is forbidden.
+    /// Refuses unless `allowed`. A non-member of a private room gets `NotAMember`, and other callers get `NotAllowed`.
     fn check(&self, allowed: bool, rule: RoomRule) -> Result<(), Stop> {
         let room = || self.name.to_owned();
         if allowed {

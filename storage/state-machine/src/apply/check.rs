@@ -1,4 +1,4 @@
-//! What is wrong with an envelope in itself, whatever the state.
+//! Validation of an envelope that does not depend on the state.
 
 use crate::command::{Caller, Command, Envelope};
 use crate::ids::SpaceId;
@@ -19,7 +19,7 @@ pub(super) fn envelope(envelope: &mut Envelope, version: u32) -> Result<(), Reje
     if let Some(idempotency) = &envelope.idempotency {
         fields::idempotency_key(&idempotency.key)?;
         if !envelope.command.takes_key() {
-            return bad("this command takes no Idempotency-Key".to_owned());
+            return bad("this command does not accept an Idempotency-Key".to_owned());
         }
     }
     if let Some(lock) = &envelope.conditions.if_lock {

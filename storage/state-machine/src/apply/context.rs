@@ -1,5 +1,5 @@
-//! What a command sees while it runs: who asks, on which conditions, and the state with what it
-//! has written so far.
+//! The context in which a command runs: the caller, the request's conditions, and the state including the command's own
+//! writes.
 
 use std::ops::Range;
 
@@ -24,25 +24,25 @@ pub(crate) struct Context<'a, V: View> {
     pub(crate) who: Who,
     /// The revision that this command's change will have, if it changes anything. See [`Self::next_revision`].
     pub(crate) rev: Revision,
-    /// For showing.
+    /// The leader's wall clock, for display only.
     pub(crate) wall_ms: u64,
     pub(crate) system: SystemRow,
     /// The cluster version (see [`crate::version`]).
     pub(crate) version: u32,
-    /// The caller's idempotency key, for what is decided later than the command.
+    /// The caller's idempotency key. Needed when the result is decided after the command, as for a lock waiter.
     pub(crate) key: Option<String>,
-    /// As in the envelope, for the audit.
+    /// The envelope's request id, for the audit.
     pub(crate) request_id: String,
     conditions: Conditions,
-    /// Something has changed in `rev`.
+    /// Whether the command has changed anything in `rev`.
     changed: bool,
-    /// Something has changed in an earlier revision of this command.
+    /// Whether the command has changed anything in one of its earlier revisions.
     changed_before: bool,
     keeps_clock: bool,
     told: Told,
 }
 
-/// What the envelope says besides its command.
+/// The parts of an envelope other than its command.
 pub(crate) struct Asking {
     pub(crate) who: Who,
     pub(crate) conditions: Conditions,
@@ -50,7 +50,7 @@ pub(crate) struct Asking {
     pub(crate) request_id: String,
 }
 
-/// What a command that was not refused leaves to apply.
+/// The effects of a successful command, which `apply` still has to store or pass on.
 pub(crate) struct Finished {
     pub(crate) system: SystemRow,
     pub(crate) changed: bool,
@@ -59,16 +59,16 @@ pub(crate) struct Finished {
     pub(crate) told: Told,
 }
 
-/// Where the store stands when the command runs.
+/// The store's revision, version and clocks when a command starts.
 pub(crate) struct Now {
-    /// What the command's change will have.
+    /// The revision that the command's change will have.
     pub(crate) rev: Revision,
     pub(crate) system: SystemRow,
     pub(crate) version: u32,
     pub(crate) wall_ms: u64,
 }
 
-/// What a command tells the watchers.
+/// The notifications that a command produces for watchers and the journal.
 #[derive(Debug, Default)]
 pub(crate) struct Told {
     pub(crate) events: Vec<Event>,
@@ -76,11 +76,11 @@ pub(crate) struct Told {
     pub(crate) touched: Vec<(Revision, Touched)>,
 }
 
-/// What a command that was not refused came to.
+/// The result of a successful command.
 #[derive(Debug)]
 pub(crate) struct Done<A> {
     pub(crate) answer: A,
-    /// It was so before.
+    /// Whether the request had already been carried out earlier.
     pub(crate) replayed: bool,
 }
 
@@ -93,12 +93,12 @@ impl<A> Done<A> {
     }
 }
 
-/// The same of any command.
+/// Like [`Done`], but for a command of any type.
 #[derive(Debug)]
 pub(crate) struct Ran {
     pub(crate) response: Response,
     pub(crate) replayed: bool,
-    /// What is to be remembered under the command's key.
+    /// The value to store under the command's idempotency key.
     pub(crate) kept: Option<Decided>,
 }
 
@@ -134,8 +134,8 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Runs a command that the cluster's version has. Whether it is known to this build does not matter: all nodes must
-    /// decide the same. `keep`: its answer is to be remembered.
+    /// Runs a command if the cluster version allows it. It is not enough that this build knows the command, because all
+    /// nodes must decide the same. If `keep` is true, the result includes the value to store under the idempotency key.
     pub(crate) fn run(&mut self, command: Command, keep: bool) -> Result<Ran, Stop> {
         let (needed, version) = (command.traits().since, self.version);
         if version < needed {
@@ -144,7 +144,7 @@ impl<'a, V: View> Context<'a, V> {
         command.apply(self, keep)
     }
 
-    /// Of a command that was not refused.
+    /// Ends the last revision of a successful command and returns the command's effects.
     pub(crate) fn finish(mut self) -> Finished {
         self.next_revision();
         Finished {
@@ -155,8 +155,8 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Ends the present revision: what follows is another change. Nothing, if the present one has changed nothing yet, so
-    /// revisions have no gaps.
+    /// Ends the current revision, so that later writes get a new one. Does nothing if the current revision has no
+    /// changes, so revisions have no gaps.
     pub(crate) fn next_revision(&mut self) {
         let Told { events, touched, .. } = &self.told;
         let last_named = events
@@ -164,7 +164,7 @@ impl<'a, V: View> Context<'a, V> {
             .map(|event| event.rev)
             .max(touched.last().map(|(rev, _)| *rev));
         let named = last_named == Some(self.rev);
-        assert_eq!(self.changed, named, "the journal names every change, and nothing else");
+        assert_eq!(self.changed, named, "the journal must list exactly the changes made");
         if self.changed {
             self.system.revision = self.rev;
             self.rev = Revision(self.rev.0 + 1);
@@ -172,18 +172,18 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// Stores the replicated clock even if nothing changes. A command that counts a time from now without a revision needs
-    /// it: a new leader goes on from the stored clock, and would set it back.
+    /// Stores the replicated clock even if nothing else changes. A command that starts a ttl without taking a revision
+    /// needs this. Otherwise a new leader, which continues from the stored clock, would set the time back.
     pub(crate) fn keep_clock(&mut self) {
         self.keeps_clock = true;
     }
 
-    /// The conditions have been checked, and do not apply to what follows.
+    /// Clears the request's conditions after they were checked, so that they do not apply to later steps.
     pub(crate) fn drop_conditions(&mut self) {
         self.conditions = Conditions::default();
     }
 
-    /// A field that came with a cluster version: empty before it.
+    /// Wraps the value of a field that was added in cluster version `FORM`. Below that version the field stays empty.
     pub(crate) fn since<const FORM: u8, T: Default>(&self, value: T) -> Since<FORM, T> {
         match self.version >= u32::from(FORM) {
             true => Since(value),
@@ -198,7 +198,7 @@ impl<'a, V: View> Context<'a, V> {
         }
     }
 
-    /// A row that no other command of the entry will want.
+    /// Reads a row without caching it, for rows that no other command in the entry will need.
     pub(crate) fn read_once<'k, K: Place<'k>>(&self, key: K) -> Result<Option<K::Row>, Stop> {
         let value = self.state.get_once(&key.encode(self.space))?;
         Ok(value
@@ -212,12 +212,12 @@ impl<'a, V: View> Context<'a, V> {
         self.put_unseen(key, row);
     }
 
-    /// A row about the store itself: nothing that clients see has changed, so it costs no revision.
+    /// Writes a bookkeeping row. Clients see no change, so the write takes no revision.
     pub(crate) fn put_unseen<'k, K: Place<'k>>(&mut self, key: K, row: &K::Row) {
         let value = row.to_bytes();
         assert!(
             codec::form(&value).is_some_and(|form| u32::from(form) <= self.version),
-            "the rules of cluster version {} fill a field of a later one: {key:?}",
+            "a row written at cluster version {} uses a field of a later version: {key:?}",
             self.version
         );
         self.state.put(key.encode(self.space), value);
@@ -244,7 +244,8 @@ impl<'a, V: View> Context<'a, V> {
         self.state.delete_range(range.start, range.end);
     }
 
-    /// The same where mostly there is nothing: a range that is deleted costs later reads.
+    /// Deletes a group of rows only if it has any. Use it for groups that are usually empty, because every range
+    /// deletion slows down later reads.
     pub(crate) fn delete_if_any(&mut self, group: &Group) -> Result<(), Fatal> {
         let range = group.range(self.space);
         if !self.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
@@ -253,7 +254,7 @@ impl<'a, V: View> Context<'a, V> {
         Ok(())
     }
 
-    /// Tells the watchers, and no one later.
+    /// Emits an event to the room's current watchers without storing it in the room's feed.
     pub(crate) fn tell(&mut self, room: RoomId, body: EventBody) {
         self.told.events.push(Event {
             space: self.space,
@@ -263,20 +264,20 @@ impl<'a, V: View> Context<'a, V> {
         });
     }
 
-    /// Names in the journal what is not told to the watchers of a room.
+    /// Records a change in the journal, for changes that have no room event.
     pub(crate) fn touch(&mut self, what: Touched) {
-        // A sweep may come to the same lock again and again.
+        // A sweep may touch the same lock several times in a row.
         if self.told.touched.last() != Some(&(self.rev, what)) {
             self.told.touched.push((self.rev, what));
         }
     }
 
-    /// Wakes those who wait for this.
+    /// Wakes the watchers of a topic.
     pub(crate) fn wake(&mut self, topic: Topic) {
         self.told.topics.push(topic);
     }
 
-    /// The replicated clock, as this entry has it.
+    /// Returns the replicated clock of the current entry.
     pub(crate) fn now_ms(&self) -> u64 {
         self.system.elapsed_ms
     }
@@ -285,16 +286,17 @@ impl<'a, V: View> Context<'a, V> {
         Ok(self.read().row(at::Timers {})?.unwrap_or_default())
     }
 
-    /// Tells the watchers, and writes the event to the room's feed for those who come later. One
-    /// revision tells one thing about a room, and no revision tells a room's feed something and sends
-    /// messages to it too: a position inside a revision counts either feed events or messages.
+    /// Emits an event to the room's watchers and stores it in the room's feed for later readers.
+    ///
+    /// A revision has at most one event per room. It never has both a feed event and new messages in the same room,
+    /// because a position inside a revision counts either feed events or messages.
     pub(crate) fn tell_and_record(&mut self, room: RoomId, body: EventBody) -> Result<(), Fatal> {
         debug_assert!(
             self.told
                 .events
                 .last()
                 .is_none_or(|event| (event.room, event.rev) != (room, self.rev)),
-            "one event a room and revision"
+            "a revision has at most one event per room"
         );
         self.put(
             at::Feed {
@@ -313,8 +315,8 @@ impl<'a, V: View> Context<'a, V> {
         Ok(())
     }
 
-    /// The conditions (412) against the entity as it is: its revision, or none if it does not exist.
-    /// Called after the checks of 404 and 403 and before those of 409 and 422.
+    /// Checks the request's conditions (412). `entity` is the entity's current revision, or `None` if it does not
+    /// exist. Call this after the checks for 404 and 403, and before those for 409 and 422.
     pub(crate) fn check_conditions(&self, entity: Option<Revision>) -> Result<(), Stop> {
         if let Some(lock) = &self.conditions.if_lock {
             locks::check_held(self, lock)?;

@@ -1,8 +1,8 @@
-//! Idempotency keys: what was decided under a key is answered again, for 24 hours of the replicated
-//! clock. The scope of a key is its caller's id. A record holds references, never content; what
-//! else an answer needs is in the command, which is the same when the fingerprint is.
+//! Idempotency keys. A request that repeats a key gets the first result again, for 24 hours on the replicated clock.
+//! Keys are scoped to the caller's id. A record holds only references, never content. The rest of the response is
+//! rebuilt from the repeated command, which equals the first one if the fingerprints match.
 //!
-//! Not remembered: what is wrong in itself, an unknown caller, and the refusals of this table.
+//! Some failures are not recorded: invalid requests, unknown callers, and this module's own refusals.
 
 use super::outcome::Response;
 use super::rules::Replay;
@@ -16,26 +16,26 @@ use crate::rejection::{Code, Fatal, Rejection, settle};
 use crate::rows::{Decided, DedupExpiryRow, DedupRow, Row, SystemRow};
 use crate::view::{Overlay, View};
 
-/// What is known of a key.
+/// The result of looking up an idempotency key.
 pub(super) enum Found {
-    /// Nothing: go on, and remember what is decided.
+    /// The key is new. Run the command and record its result.
     New(Ticket),
-    /// This was decided before.
+    /// The key was used before, with this result.
     Before(Decided),
-    /// The key cannot be used for this command, or not now.
+    /// The key was used for a different request, or the table is full.
     Refused(Rejection),
 }
 
-/// The right to write a record under a key.
+/// The data needed to record a result under a new key.
 pub(super) struct Ticket {
     caller: UserId,
     key: String,
     fingerprint: u128,
-    /// An expired record that nobody has swept yet is under the key.
+    /// The expiry time of an old record under this key that has expired but has not been swept yet.
     replaces_ms: Option<u64>,
 }
 
-/// Looks the key up, for a caller and at the time that `system` holds.
+/// Looks up the caller's key at the time in `system`.
 pub(super) fn look_up<V: View>(
     state: &Overlay<V>,
     space: SpaceId,
@@ -62,7 +62,7 @@ pub(super) fn look_up<V: View>(
     }
     let sweepable = system.dedup_oldest_ms.is_some_and(|oldest| oldest <= system.elapsed_ms);
     if system.dedup_records >= DEDUP_RECORDS_MAX && record.is_none() && !sweepable {
-        let detail = "too many idempotency keys of the last 24 hours are remembered";
+        let detail = "too many idempotency keys were used in the last 24 hours";
         return Ok(Found::Refused(Rejection::new(Code::RateLimited, detail)));
     }
     Ok(Found::New(Ticket {
@@ -73,7 +73,7 @@ pub(super) fn look_up<V: View>(
     }))
 }
 
-/// The answer to a command that comes again under its key.
+/// Rebuilds the response for a command that is repeated with the same key.
 pub(super) fn answer_again<V: View>(
     command: &Command,
     decided: Decided,
@@ -86,7 +86,8 @@ pub(super) fn answer_again<V: View>(
     }
 }
 
-/// What was left open when the record was written has been decided. Nothing, if the record has expired.
+/// Replaces the provisional result `open` in a record with the final result. Does nothing if the record is gone or
+/// holds a different result.
 pub(crate) fn decide_later<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
@@ -105,12 +106,12 @@ pub(crate) fn decide_later<V: View>(
     Ok(())
 }
 
-/// Forgets some of what has expired: a bounded number, and without a scan when there is nothing.
+/// Deletes a bounded number of expired records. Skips the scan if none has expired.
 pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mut SystemRow) -> Result<(), Fatal> {
     let Some(oldest_ms) = system.dedup_oldest_ms.filter(|oldest| *oldest <= system.elapsed_ms) else {
         return Ok(());
     };
-    // From the oldest on, not from the beginning, which is full of deleted rows.
+    // Start at the oldest record, because the range before it is full of tombstones.
     let from = at::DedupExpiry {
         expires_ms: oldest_ms,
         caller: UserId::ROOT,
@@ -137,7 +138,7 @@ pub(super) fn sweep<V: View>(state: &mut Overlay<V>, space: SpaceId, system: &mu
     Ok(())
 }
 
-/// Writes the record. Its place in the queue is behind all others, because the clock only grows.
+/// Writes the record and adds it to the end of the expiry queue. It sorts last because the clock never goes back.
 pub(super) fn remember<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
@@ -153,7 +154,7 @@ pub(super) fn remember<V: View>(
     } = ticket;
     let record = at::Dedup { caller, key: &key }.encode(space);
     if let Some(expires_ms) = replaces_ms {
-        // The sweep of this command may have been there already; then it has counted.
+        // This command's sweep may already have deleted the old record and lowered the count.
         let place = at::DedupExpiry {
             expires_ms,
             caller,
@@ -208,7 +209,7 @@ mod tests {
                 fingerprint: 0,
             }),
             conditions: Conditions::default(),
-            // Refused, and remembered.
+            // This command is refused, and the refusal is recorded.
             command: DeleteUser {
                 user: "nobody".to_owned(),
             }
@@ -233,12 +234,11 @@ mod tests {
         .unwrap()
     }
 
-    /// The counters are what a scan would find, however keys come, expire and come again, many of
-    /// them in the same millisecond.
+    /// The counters match what a scan finds while keys are added, expire and are reused, often in the same millisecond.
     #[test]
     fn counters_are_what_is_there() {
         let mut memory = Memory::new();
-        // A linear congruential generator: all that is needed is variety.
+        // A linear congruential generator is random enough here.
         let mut random = 1u64;
         let mut next = |bound: u64| {
             random = random
@@ -277,7 +277,7 @@ mod tests {
                 "{system:?} {queue:?}"
             );
         }
-        assert!(swept && renewed, "the test meets what it is for");
+        assert!(swept && renewed, "the test must cover a sweep and a reused key");
     }
 
     #[test]
@@ -294,7 +294,7 @@ mod tests {
         let refused = apply(&mut memory, 1, "new");
         assert_eq!(refused.response.unwrap_err().code, Code::RateLimited);
         assert!(memory == before);
-        // What is remembered is answered, and at its time makes room.
+        // A recorded key is still replayed, and frees a slot when it expires.
         assert!(apply(&mut memory, DEDUP_TTL_MS - 1, "old").replayed);
         assert!(memory == before);
         let outcome = apply(&mut memory, DEDUP_TTL_MS, "new");

@@ -1,17 +1,17 @@
-//! What a command does to the state.
+//! Applies commands to the state.
 //!
-//! [`apply`] is the one way in: it checks in the order of the contract, runs the command on a
-//! savepoint, and decides what stays. What a command does is in the file of its concept, as its `Rules`.
+//! [`apply`] is the only entry point. It runs the checks in the order that the API contract specifies, runs the command
+//! on a savepoint, and keeps or rolls back the writes. Each command implements `Rules` in the file of its concept.
 //!
 //! Three rules hold for every command:
-//! - What changes something takes the next revision, once, however much it changes. Only receipts that follow each other in
-//!   an entry of the log share one: there are many, and nobody asks for the state between them. A command takes more than
-//!   one only where each part needs its own: the operations of a transaction, grants of one lock, and what a sweep ends.
-//! - What changes nothing (a refusal, a replay, a member who joins again, a patch that says what is
-//!   already so) takes no revision and writes nothing. Under an idempotency key, what was decided
-//!   is written down all the same. A heartbeat takes no revision either, but writes its time and the clock.
-//! - A refusal tells the first thing that is wrong, in the contract's order: 400, 401, replay,
-//!   404, 403, 412, 409, 422.
+//! - A command that changes something takes one new revision, however much it changes. Consecutive receipts in one log
+//!   entry share a revision, because they are frequent and nobody reads the state between them. A command takes several
+//!   revisions only if each part needs its own: the operations of a transaction, the grants of one lock, and the
+//!   expirations in a sweep.
+//! - A command that changes nothing (a refusal, a replay, a repeated join, a patch that sets the current values) takes
+//!   no revision and writes nothing. Its result is still recorded if it has an idempotency key. A heartbeat takes no
+//!   revision either, but writes its expiry time and the clock.
+//! - A refusal reports the first failed check, in the contract's order: 400, 401, replay, 404, 403, 412, 409, 422.
 
 mod access;
 mod check;
@@ -43,9 +43,9 @@ use crate::rows::{Decided, Row, SystemRow};
 use crate::version::{AUDIT, MODERATION};
 use crate::view::{Overlay, View};
 
-/// Applies one command. A refusal leaves nothing behind but its dedup record.
+/// Applies one command. A refused command writes nothing except the record of its idempotency key.
 ///
-/// An error means that the state is damaged or cannot be read; the overlay must not be written then.
+/// An error means that the state is damaged or cannot be read. The caller must then discard the overlay.
 pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Envelope) -> Result<Outcome, Fatal> {
     let space = envelope.space;
     let mut system = Reader { view: &*state, space }.system()?;
@@ -54,7 +54,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         true => meta.wall_ms,
         false => meta.elapsed_ms,
     };
-    // The log's clock never goes back, whatever the leaders stamped.
+    // The replicated clock never goes back, even if a leader stamped an earlier time.
     system.elapsed_ms = system.elapsed_ms.max(stamped_ms);
     let version = Reader { view: &*state, space }.version()?;
     let outcome = |response: Result<Response, Rejection>, replayed: bool, system: &SystemRow, told: Told| Outcome {
@@ -92,7 +92,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
         },
     };
 
-    // A transaction writes a record for each of its operations.
+    // A transaction writes its own audit records, one for each operation.
     let audit = match version >= AUDIT && !matches!(envelope.command, Command::Transact(_)) {
         true => audit::Pending::of(
             &Reader { view: &*state, space },
@@ -149,7 +149,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
             Ok(ran) => ran
                 .kept
                 .take()
-                .expect("a key with a command that takes none is refused"),
+                .expect("only commands that accept an idempotency key get here with one"),
             Err(refusal) => Decided::refused(refusal.clone(), version),
         };
         dedup::remember(state, space, &mut system, ticket, decided)?;
@@ -165,7 +165,7 @@ pub fn apply<V: View>(state: &mut Overlay<V>, meta: EntryMeta, mut envelope: Env
     Ok(outcome(response, replayed, &system, told))
 }
 
-/// The space's replicated clock: where a new leader's own monotonic time is added.
+/// Returns the space's replicated clock. A new leader adds its own monotonic time to this value.
 pub fn elapsed_ms<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<u64, Fatal> {
     Ok(Reader { view, space }.system()?.elapsed_ms)
 }

@@ -1,4 +1,4 @@
-//! What one command came to.
+//! The results of commands.
 
 use bincode::{Decode, Encode};
 
@@ -17,26 +17,26 @@ use crate::rejection::Rejection;
 use crate::services::Instance;
 use crate::txn::Transacted;
 
-/// What one command came to. Travels back to the node that was asked.
+/// The result of one command. It is sent back to the node that received the request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
     pub response: Result<Response, Rejection>,
-    /// The answer was given before: same idempotency key, or same client_id.
+    /// Whether this repeats an earlier response, because the idempotency key or the `client_id` was used before.
     pub replayed: bool,
     pub epoch: Epoch,
     /// The store's revision after this command.
     pub revision: Revision,
-    /// For the watchers on this node. Not sent to other nodes: each node has its own.
+    /// Room events for the watchers on this node. They are not encoded, because each node produces its own.
     pub events: Vec<Event>,
-    /// What else each change touched, for the journal. Not sent.
+    /// Changes without a room event, for the journal. They are not encoded.
     pub touched: Vec<(Revision, Touched)>,
-    /// What else watchers wait for. Not sent either.
+    /// Further topics whose watchers must be woken. They are not encoded.
     pub topics: Vec<Topic>,
 }
 
 macro_rules! responses {
     ($($name:ident($answer:ty),)*) => {
-        /// What a command answers. Tags are never reused: new answers go to the end.
+        /// The response to a successful command. Tags are never reused, so add new variants at the end.
         #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
         pub enum Response {
             $($name($answer),)*
@@ -71,7 +71,7 @@ responses! {
     Sent(Sent),
     SentBatch(SentBatch),
     VersionRaised(VersionRaised),
-    // As it is after the edit.
+    // The message after the edit.
     Message(Box<Message>),
     SessionCreated(SessionCreated),
     LockHeld(LockHeld),
@@ -94,15 +94,15 @@ responses! {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Joined {
     pub member: Member,
-    /// He was not one before.
+    /// Whether the user was not a member before.
     pub created: bool,
 }
 
-/// It is gone.
+/// The response to a successful deletion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Deleted;
 
-/// It is as the command says.
+/// The response to a successful change that has no data to return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Changed;
 
@@ -110,7 +110,7 @@ pub struct Changed;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DirectRoom {
     pub room: Room,
-    /// There was none before.
+    /// Whether this command created the room.
     pub created: bool,
 }
 
@@ -126,7 +126,7 @@ pub struct Sent {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SentBatch {
     pub room: String,
-    /// In the order of the batch; a message that was already there has its first seq.
+    /// The seqs in the order of the batch. A message that was sent before keeps its original seq.
     pub seqs: Vec<Seq>,
     pub rev: Revision,
 }
@@ -139,40 +139,41 @@ pub struct VersionRaised {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SessionCreated {
     pub user: String,
-    /// For showing.
+    /// The expiry time on the wall clock, for display only.
     pub expires_at_ms: u64,
 }
 
-/// The lock is held, by whoever asked: granted, renewed, or granted before (replayed).
+/// The response when the caller holds the lock: after a grant, a renewal, or a replay of either.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LockHeld {
     pub owner: String,
     pub token: FencingToken,
-    /// What is left of its ttl by the clock of the entry; 0 if it is lost already (replayed).
+    /// The remaining ttl at the entry's clock. It is 0 in a replay if the lock has been lost since.
     pub expires_in_ms: u64,
 }
 
-/// The same after a renewal, of a lock that is shared.
+/// The response to the renewal of a shared lock.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ShareRenewed {
     pub held: LockHeld,
 }
 
-/// Watch [`Topic::Lock`] and ask [`crate::GetWait`].
+/// The response when the caller was queued for a lock. Watch [`Topic::Lock`] and query [`crate::GetWait`] for the
+/// result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LockWaiting {
     pub lock: LockId,
-    /// Names the wait.
+    /// The revision at which the wait began. It identifies the waiter.
     pub since: Revision,
 }
 
-/// Swept, dropped or abandoned what one command may; `more` is left.
+/// The response to a cleanup command, which does a bounded amount of work. `more` is true if work remains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Swept {
     pub more: bool,
 }
 
-/// An answer that is one of two.
+/// Defines a response type that is one of two other response types.
 macro_rules! either {
     ($(#[$doc:meta])* $either:ident { $first:ident($one:ty), $second:ident($other:ty) }) => {
         $(#[$doc])*
@@ -205,21 +206,21 @@ macro_rules! either {
 }
 
 either! {
-    /// Of a send.
+    /// The response to a send: a single message or a batch.
     SendAnswer { One(Sent), Batch(SentBatch) }
 }
 
 either! {
-    /// Of a request for a lock.
+    /// The response to a request for a lock.
     Acquired { Held(LockHeld), Waiting(LockWaiting) }
 }
 
 either! {
-    /// Of a renewal.
+    /// The response to the renewal of a lock.
     Renewed { Exclusive(LockHeld), Shared(ShareRenewed) }
 }
 
-/// All of an outcome but its events.
+/// The part of an outcome that is sent between nodes.
 #[derive(Decode)]
 struct Travelling {
     response: Result<Response, Rejection>,
@@ -228,7 +229,7 @@ struct Travelling {
     revision: Revision,
 }
 
-/// The same, borrowed.
+/// A borrowed `Travelling`, for encoding.
 #[derive(Encode)]
 struct TravellingRef<'a> {
     response: &'a Result<Response, Rejection>,
@@ -238,13 +239,14 @@ struct TravellingRef<'a> {
 }
 
 impl Outcome {
-    /// All that watchers are woken for.
+    /// Returns all topics whose watchers must be woken.
     pub fn topics(&self) -> impl Iterator<Item = Topic> {
         let rooms = self.events.iter().map(|event| Topic::Room(event.room));
         rooms.chain(changes::topics(self)).chain(self.topics.iter().copied())
     }
 
-    /// Without the events, for a node that may know no more than this cluster version.
+    /// Encodes the outcome without its events. Leaves out fields that are newer than cluster version `version`, because
+    /// the receiving node may not know them.
     pub fn encode(&self, version: u32) -> Vec<u8> {
         let travelling = TravellingRef {
             response: &self.response,
@@ -255,7 +257,7 @@ impl Outcome {
         codec::encode_formed_for(version, Kind::OUTCOME, &travelling)
     }
 
-    /// An outcome without events.
+    /// Decodes an outcome. Its events, journal changes and topics are empty.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let Travelling {
             response,

@@ -1,5 +1,5 @@
-//! What apply asks of a command. Nothing here has a default: whoever writes a command decides each part, and one that is
-//! forgotten does not compile.
+//! The traits that commands implement. They have no defaults, so a new command does not compile until its author has
+//! decided every part.
 
 use super::context::{Context, Done};
 use super::outcome::{Changed, Deleted, Response};
@@ -11,43 +11,44 @@ use crate::rejection::{Rejection, Stop};
 use crate::rows::Decided;
 use crate::view::{Overlay, View};
 
-/// Something to be done, with the type of its answer. The list in [`crate::command`] says which commands there are.
+/// A command with the type of its response. [`crate::command`] lists all commands.
 pub trait Act: Into<Command> {
     type Answer: Into<Response> + TryFrom<Response>;
 }
 
-/// What must be known of a command before it runs.
+/// Static properties of a command, which are needed before it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Traits {
-    /// The cluster version that brought it.
+    /// The cluster version that introduced the command.
     pub since: u32,
-    /// Touches hundreds or thousands of rows, however short it is itself.
+    /// Whether the command may touch hundreds or thousands of rows, even if the command itself is small.
     pub long: bool,
-    /// Gives space back, or takes none: goes on while the disk is too full for anything else.
+    /// Whether the command frees disk space or needs none. Such commands are still accepted when the disk is almost
+    /// full.
     pub frees_space: bool,
 }
 
 pub(crate) trait Rules: Act {
     const TRAITS: Traits;
 
-    /// What is wrong with the command in itself, whatever the state. Brings its fields into canonical form. The API refuses
-    /// the same before it proposes; it is checked again because a command may come from another node or build.
+    /// Validates the command without reading the state, and brings its fields into canonical form. The API runs the
+    /// same check before it proposes. Apply repeats it because the command may come from another node or build.
     fn check(&mut self) -> Result<(), Rejection>;
 
     fn apply<V: View>(self, context: &mut Context<'_, V>) -> Result<Done<Self::Answer>, Stop>;
 }
 
-/// A command that takes an idempotency key: what was decided under it is answered again.
+/// A command that accepts an idempotency key, so that its response can be replayed.
 pub(crate) trait Again: Rules {
-    /// What the record keeps of the answer: references, and no content.
+    /// Returns the part of the response to store under the key: references only, no content.
     fn keep(answer: &Self::Answer, now_ms: u64) -> Decided;
 
-    /// The answer, from what was kept and the command that comes again. [`Refusal::KeyUsed`] for what another command
-    /// has left: the fingerprint is a hash, so that is as good as impossible.
+    /// Rebuilds the response from the stored part and the repeated command. Returns [`Refusal::KeyUsed`] if a different
+    /// type of command stored the record, which would take a collision of fingerprints.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Self::Answer, Stop>;
 }
 
-/// An answer with nothing in it but that it was done.
+/// A response that only reports success.
 pub(crate) trait Plain: Sized {
     const ANSWER: Self;
     const KEPT: Decided;
@@ -79,7 +80,7 @@ where
     }
 }
 
-/// The state in which a command comes again.
+/// The context in which a command is replayed.
 pub(crate) struct Replay<'a, V: View> {
     pub(crate) state: &'a mut Overlay<V>,
     pub(crate) space: SpaceId,

@@ -1,7 +1,8 @@
-//! What expires by the replicated clock, besides idempotency keys: one queue for all that [`Expiring`] lists.
+//! The expiry queue. It holds everything that [`Expiring`] lists, ordered by the replicated clock. Idempotency keys
+//! have their own queue.
 //!
-//! Whether something has expired is always decided by comparing its time with the entry's clock. The
-//! sweep only brings about what follows: whose turn it is, which streams end, what takes no room any more.
+//! An item has expired when the entry's clock reaches its time, whether or not it has been swept. The sweep only
+//! carries out the consequences: it passes locks on, ends streams and deletes rows.
 
 use bincode::{Decode, Encode};
 
@@ -17,13 +18,13 @@ use crate::version::{BUS, LOCKS_SESSIONS_EDITS};
 use crate::view::View;
 use crate::{elections, locks, records, services, sessions};
 
-/// Puts something in the queue.
+/// Adds an item to the expiry queue.
 pub(crate) fn set<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) -> Result<(), Stop> {
     context.put(at::Expiry { at_ms, what }, &ExpiryRow {});
     look_at(context, at_ms)
 }
 
-/// Moves something in the queue, for a heartbeat: it takes no revision.
+/// Moves an item to a new time in the expiry queue. This is for heartbeats, so it takes no revision.
 pub(crate) fn postpone<V: View>(
     context: &mut Context<'_, V>,
     from_ms: u64,
@@ -33,11 +34,11 @@ pub(crate) fn postpone<V: View>(
     context.delete_unseen(at::Expiry { at_ms: from_ms, what });
     context.put_unseen(at::Expiry { at_ms, what }, &ExpiryRow {});
     context.keep_clock();
-    // With a shorter ttl it is due earlier.
+    // A shorter ttl can make the item due earlier than before.
     look_at(context, at_ms)
 }
 
-/// The next sweep is due no later than this.
+/// Schedules the next sweep for `at_ms` at the latest.
 fn look_at<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop> {
     let timers = context.timers()?;
     if timers.next_ms.is_none_or(|next| at_ms < next) {
@@ -47,13 +48,14 @@ fn look_at<V: View>(context: &mut Context<'_, V>, at_ms: u64) -> Result<(), Stop
     Ok(())
 }
 
-/// Takes it out again. The queue may be looked at in vain later; that is cheaper than to search now.
+/// Removes an item from the expiry queue. The next sweep stays scheduled, because an empty sweep is cheaper than
+/// searching for the next item here.
 pub(crate) fn unset<V: View>(context: &mut Context<'_, V>, at_ms: u64, what: Expiring) {
     context.delete(at::Expiry { at_ms, what });
 }
 
-/// Sweeps what has expired, a bounded number. For root: the leader. Whether something has
-/// expired does not depend on it.
+/// Sweeps a bounded number of expired items. The leader proposes it as root. Items count as expired even before they
+/// are swept.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Tick;
 
@@ -98,14 +100,15 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
             Expiring::Record(rev) => records::expire(context, rev)?,
             Expiring::Instance(rev) => services::expire(context, rev)?,
             Expiring::Candidate(election, since) => {
-                // `If-Lock` names locks and elections alike, so a new leader's token must be no lock's token.
+                // `If-Lock` accepts the tokens of both locks and elections, so a new leader's token must differ from
+                // every lock's token.
                 context.next_revision();
                 elections::expire(context, at::Candidate { election, since })?;
                 context.next_revision();
             }
         }
     }
-    // What was swept may have put something new into the queue, and waiters may have left it with a lock.
+    // Scan again, because the sweep may have added items to the queue, or removed waiters that got their lock.
     let next_ms = due.first().map_or(next_ms, |(at_ms, _)| *at_ms);
     let next_ms = self::due(context, next_ms, 1)?.first().map(|(at_ms, _)| *at_ms);
     let timers = context.timers()?;
@@ -114,7 +117,7 @@ fn tick<V: View>(context: &mut Context<'_, V>) -> Result<Done<Swept>, Stop> {
     Ok(Done::new(Swept { more }))
 }
 
-/// The first of the queue, from a time on before which there is nothing.
+/// Returns the first `limit` items of the queue. The queue must have no items before `from_ms`.
 fn due<V: View>(context: &Context<'_, V>, from_ms: u64, limit: usize) -> Result<Vec<(u64, Expiring)>, Stop> {
     let from = at::Expiry {
         at_ms: from_ms,

@@ -1,32 +1,34 @@
 //! Rewrites JSON text in canonical form, in one pass and without a tree.
 //!
-//! The result is stored, so it must stay what `serde_json` writes of a `Value` with sorted keys: no white space, keys in the
-//! order of their unescaped bytes, and of a repeated key the last value. `serde_json` still converts every string with an
-//! escape and every number that is not a short integer.
+//! The result is stored, so it must always equal `serde_json`'s output for a `Value` with sorted keys: no white space,
+//! keys ordered by their unescaped bytes, and only the last value of a repeated key. Strings with escapes and numbers
+//! other than short integers are converted by `serde_json` itself.
 
 use std::cmp::Ordering;
 
 use serde_json::{Number, Value};
 
-/// Arrays and objects inside each other, as in `serde_json`.
+/// The maximum nesting of arrays and objects, the same as in `serde_json`.
 const DEPTH_MAX: usize = 127;
-/// Integers of this length fit 64 bits, and are canonical as they stand.
+/// Integers with up to this many digits fit in 64 bits and are already canonical.
 const PLAIN_DIGITS_MAX: usize = 18;
-/// `serde_json` reads an object that begins with this key as the JSON in the key's string. Released builds stored the result.
+/// If an object begins with this key, `serde_json` replaces the object with the JSON in that key's string value.
+/// Released builds stored that result, so this module must do the same.
 const EMBEDDING_KEY: &str = r#""$serde_json::private::RawValue""#;
-/// In a request. Each level takes a copy of the text and a stack of its own. Apply has no limit, because it must agree with
-/// the released builds on whatever they have put into the log.
+/// The maximum nesting of `EMBEDDING_KEY` objects in a request. Each level costs a copy of the text and more stack.
+/// Apply has no limit, because it must agree with released builds on everything that they have put into the log.
 const EMBEDDINGS_MAX: usize = 2;
-/// Up to this length `serde_json` explains what is wrong with a text. It builds a tree for that.
+/// The longest invalid text for which `serde_json` is asked for an error message. It builds a tree to produce one.
 const EXPLAINED_BYTES_MAX: usize = 1 << 10;
 
-/// None if the canonical form has more than `bytes_max` bytes. A value past the limit is dropped at once. The rest of the
-/// text is still read, because a repeated key may replace that value.
+/// Returns the canonical form, or `None` if that is longer than `bytes_max` bytes. A value over the limit is dropped at
+/// once. The rest of the text is still read, because a repeated key may replace that value.
 pub(super) fn of(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
     rewrite(text, bytes_max, Some(usize::MAX)).map_err(|Malformed(at)| explain(text, at))
 }
 
-/// The same for a request. It refuses a result that still has [`EMBEDDING_KEY`], which a later patch could move to the front.
+/// Like `of`, but for a request. Rejects a result that still contains [`EMBEDDING_KEY`], because a later patch could
+/// move that key to the front.
 pub(super) fn of_request(text: &str, bytes_max: usize) -> Result<Option<String>, String> {
     let canonical = rewrite(text, bytes_max, Some(EMBEDDINGS_MAX)).map_err(|Malformed(at)| explain(text, at))?;
     match canonical
@@ -38,7 +40,7 @@ pub(super) fn of_request(text: &str, bytes_max: usize) -> Result<Option<String>,
     }
 }
 
-/// The same without a limit, and with [`EMBEDDING_KEY`] as an ordinary key.
+/// Like `of`, but without a size limit, and with [`EMBEDDING_KEY`] as an ordinary key.
 pub(super) fn literally(text: &str) -> Result<Option<String>, String> {
     rewrite(text, usize::MAX, None).map_err(|Malformed(at)| explain(text, at))
 }
@@ -69,7 +71,7 @@ fn rewrite(text: &str, bytes_max: usize, embeddings_left: Option<usize>) -> Resu
     if rewriter.peek().is_some() {
         return Err(Malformed(rewriter.at));
     }
-    Ok(fits.then(|| String::from_utf8(rewriter.out).expect("it is cut from text only at ASCII")))
+    Ok(fits.then(|| String::from_utf8(rewriter.out).expect("the text is only split at ASCII bytes")))
 }
 
 /// The offset at which the text stops being JSON.
@@ -79,25 +81,25 @@ struct Rewriter<'a> {
     text: &'a [u8],
     at: usize,
     out: Vec<u8>,
-    /// Of all objects that are open, the innermost last.
+    /// The members of all unfinished objects, those of the innermost object last.
     members: Vec<Member>,
-    /// Used for one object after the other. New memory at each level would cost more than the copy.
+    /// A buffer that is reused for sorting each object. Allocating one per level would cost more than the copy.
     sorted: Vec<u8>,
     bytes_max: usize,
     embeddings_left: Option<usize>,
 }
 
-/// Where `"key":value` lies in the output.
+/// The byte range of one `"key":value` in the output.
 #[derive(Clone, Copy)]
 struct Member {
     start: u32,
     end: u32,
-    /// Otherwise only the key was kept.
+    /// Whether the value is within the size limit. If not, only the key was written.
     fits: bool,
 }
 
 impl Rewriter<'_> {
-    /// Appends the next value. If it is past the limit, it appends nothing and gives false.
+    /// Appends the next value. If it exceeds the size limit, appends nothing and returns false.
     fn value(&mut self, depth: usize) -> Result<bool, Malformed> {
         let start = self.out.len();
         let is_whole = match self.peek() {
@@ -163,7 +165,8 @@ impl Rewriter<'_> {
         Ok(fits)
     }
 
-    /// Rewrites the object that begins at `start`, whose members begin at `first`. False if it is past the limit.
+    /// Sorts the object that begins at output offset `start` and whose members begin at index `first`. Returns false if
+    /// it exceeds the size limit.
     fn sort(&mut self, start: usize, first: usize) -> bool {
         let (out, members) = (&self.out, &mut self.members[first..]);
         members.sort_unstable_by(|a, b| compare_keys(out, a.start, b.start).then(a.start.cmp(&b.start)));
@@ -183,7 +186,7 @@ impl Rewriter<'_> {
         true
     }
 
-    /// The rest of an object that begins with [`EMBEDDING_KEY`].
+    /// Reads the rest of an object that begins with [`EMBEDDING_KEY`], and appends the embedded JSON instead.
     fn embedded(&mut self, start: usize, left: usize) -> Result<bool, Malformed> {
         let at = self.at;
         self.expect(b':')?;
@@ -247,7 +250,7 @@ impl Rewriter<'_> {
         serde_json::to_writer(&mut self.out, &number).map_err(|_| Malformed(start))
     }
 
-    /// The next byte that is not white space.
+    /// Skips white space and returns the next byte without consuming it.
     fn peek(&mut self) -> Option<u8> {
         while self.at < self.text.len() {
             match self.text[self.at] {
@@ -258,7 +261,7 @@ impl Rewriter<'_> {
         None
     }
 
-    /// Copies the byte if it comes next.
+    /// Copies `byte` to the output if it is next in the input. Returns whether it was.
     fn copy(&mut self, byte: u8) -> bool {
         let is_next = matches!(self.peek(), Some(next) if next == byte);
         if is_next {
@@ -288,7 +291,7 @@ fn compare_keys(out: &[u8], a: u32, b: u32) -> Ordering {
     }
 }
 
-/// Takes the next byte of a canonical string. None at its end.
+/// Consumes the next unescaped byte of a canonical string. Returns `None` at the closing quote.
 fn unescaped(out: &[u8], at: &mut usize) -> Option<u8> {
     let digit = |byte: u8| if byte <= b'9' { byte - b'0' } else { byte - b'a' + 10 };
     let (byte, length) = match out[*at] {
@@ -299,7 +302,7 @@ fn unescaped(out: &[u8], at: &mut usize) -> Option<u8> {
             b'n' => (b'\n', 2),
             b'f' => (0x0c, 2),
             b'r' => (b'\r', 2),
-            // Only control characters are written like this.
+            // Canonical strings use `\u` only for control characters.
             b'u' => (digit(out[*at + 4]) << 4 | digit(out[*at + 5]), 6),
             byte => (byte, 2),
         },

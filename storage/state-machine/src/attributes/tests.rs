@@ -1,4 +1,4 @@
-//! Released builds made the stored bytes with `serde_json`'s tree. That code is the model here.
+//! Compares the canonical form with the output of `serde_json::Value`, which released builds used for the stored bytes.
 
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -30,7 +30,7 @@ fn merge_trees(target: &mut Value, patch: Value) {
     }
 }
 
-/// Few pieces, so that keys repeat. They sort differently with and without their escapes.
+/// Generates strings from few pieces, so that keys repeat. The pieces sort differently when escaped and unescaped.
 fn string() -> impl Strategy<Value = String> {
     const PIECES: &str = r#"a \u0061 ! # Z ] , : { \" \\ \/ / \b \t \n \f \r \u0000 \u000B \u001f \u007f é \u00e9 \uffff 😀 \ud83d\ude00"#;
     let pieces = prop::collection::vec(select(PIECES.split(' ').collect::<Vec<_>>()), 0..3);
@@ -66,7 +66,7 @@ proptest! {
             let fitting = Some(expected.clone()).filter(|text| text.len() <= limit);
             prop_assert_eq!(canonical::of(&text, limit), Ok(fitting));
         }
-        // A patch of one field must not move a number in another one.
+        // Rewriting must be idempotent, or patching one field could change a number in another.
         prop_assert_eq!(canonical::of(&expected, usize::MAX), Ok(Some(expected)));
     }
 
@@ -88,7 +88,7 @@ proptest! {
     #[test]
     fn a_merge_gives_the_bytes_of_the_tree(target in object_of(value()), patch in object_of(value())) {
         let (target, patch) = (by_tree(&target).unwrap(), by_tree(&patch).unwrap());
-        // A text as its own patch meets every nested key.
+        // Using the target as its own patch exercises every nested key.
         for patch in [&patch, &target] {
             let mut expected = serde_json::from_str(&target).unwrap();
             merge_trees(&mut expected, serde_json::from_str(patch).unwrap());
@@ -122,7 +122,7 @@ fn the_private_key_of_serde_json_is_read_as_the_tree_reads_it() {
     }
 }
 
-/// A released node can have put any depth into the log.
+/// A released build may have written any nesting depth to the log.
 #[test]
 fn apply_reads_that_key_at_any_depth_and_a_request_may_not_store_it() {
     let embed = |text: String| format!(r#"{{"$serde_json::private::RawValue":{}}}"#, serde_json::json!(text));
@@ -133,7 +133,7 @@ fn apply_reads_that_key_at_any_depth_and_a_request_may_not_store_it() {
     assert!(Command::canonical_json(r#"{"a":"$serde_json::private::RawValue"}"#, 1000).is_ok());
 }
 
-/// A merge that fails stops every node.
+/// This matters because a failed merge in apply would stop every node.
 #[test]
 fn attributes_that_a_patch_left_with_that_key_first_can_be_patched_again() {
     let stored = merge(Some(r#"{"!":1,"$serde_json::private::RawValue":2}"#), r#"{"!":null}"#).unwrap();

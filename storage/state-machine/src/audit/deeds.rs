@@ -1,4 +1,4 @@
-//! What people do, as the audit names it, and what it says of each command.
+//! The audit actions, and the details that the audit records for each command.
 
 use bincode::{Decode, Encode};
 
@@ -12,17 +12,17 @@ use crate::purges::Sender;
 
 macro_rules! deeds {
     ($($deed:ident = $name:literal;)*) => {
-        /// What somebody did.
+        /// An audited action.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
         pub enum Deed {
             $($deed,)*
         }
 
         impl Deed {
-            /// All of them.
+            /// All actions.
             pub const ALL: &[Deed] = &[$(Deed::$deed),*];
 
-            /// For programs that read the audit: it never changes.
+            /// Returns the action's name. Programs that read the audit rely on it, so it must never change.
             pub fn name(self) -> &'static str {
                 match self {
                     $(Deed::$deed => $name,)*
@@ -32,7 +32,7 @@ macro_rules! deeds {
     };
 }
 
-// Tags are never reused: new ones go to the end.
+// Tags are never reused, so add new actions at the end.
 deeds! {
     CreateUser = "user.create";
     UpdateUser = "user.update";
@@ -79,14 +79,14 @@ deeds! {
     DeleteIncoming = "incoming.delete";
 }
 
-/// A particular of a deed. Tags are never reused.
+/// A detail of an audited action. Tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum About {
     Room(String),
     Message(Seq),
-    /// To whom it was done.
+    /// The name of the affected user.
     User(String),
-    /// The same of somebody who may be gone.
+    /// The id of the affected user, who may have been deleted.
     UserId(UserId),
     NewName(String),
     UserRole(UserRole),
@@ -94,17 +94,17 @@ pub enum About {
     Fields(Vec<Field>),
     Session(Revision),
     Report(Revision),
-    /// Whose it is, as another system says it.
+    /// An identity at an external issuer.
     Identity(Identity),
     Node(u64),
-    /// The node whose place it takes.
+    /// The node that the added node replaces.
     Replaces(u64),
     Lock(String),
-    /// Of a consumer group or a hook.
+    /// The name of a consumer group or a hook.
     Name(String),
 }
 
-/// What has changed, where its value is not told. Tags are never reused.
+/// A changed field whose value the audit does not record. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Field {
     DisplayName,
@@ -118,7 +118,7 @@ pub enum Field {
 }
 
 impl Field {
-    /// As the contract calls it.
+    /// Returns the field's name in the API.
     pub fn name(self) -> &'static str {
         match self {
             Field::DisplayName => "display_name",
@@ -133,9 +133,11 @@ impl Field {
     }
 }
 
-/// None: the audit does not tell of it. That are messages (their room does), what people keep for themselves, what
-/// changes all the time (locks, records, services, elections), and what the nodes do by themselves. A new command
-/// has to say what it is.
+/// Returns the audit action of a command and its details, or `None` if the command is not audited.
+///
+/// Not audited are messages (the room's history shows them), users' private data, frequent changes (locks, records,
+/// services, elections), and the nodes' own maintenance. The match is exhaustive so that every new command must be
+/// classified.
 pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
     let user = |user: &String| About::User(user.clone());
     let room = |room: &String| About::Room(room.clone());
@@ -234,7 +236,7 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
         }
         Command::AddIncoming(it) => (Deed::AddIncoming, named(&it.name, Some(&it.room))),
         Command::DeleteIncoming(it) => (Deed::DeleteIncoming, named(&it.name, Some(&it.room))),
-        // Only for a refusal. Of a transaction that is done, each operation has its own record.
+        // Used only if the transaction is refused. In a successful one, each operation gets its own record.
         Command::Transact(it) => {
             it.then.iter().chain(&it.otherwise).find_map(of_command)?;
             (Deed::Transact, vec![])
@@ -277,7 +279,7 @@ pub fn of_command(command: &Command) -> Option<(Deed, Vec<About>)> {
     })
 }
 
-/// It says that somebody else wrote it, or at another time.
+/// Returns whether the message overrides its sender or its time.
 fn is_imported(message: &NewMessage) -> bool {
     message.sender.is_some() || message.sent_at_ms.is_some()
 }

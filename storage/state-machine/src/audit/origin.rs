@@ -5,26 +5,28 @@ use std::net::IpAddr;
 
 use bincode::{Decode, Encode};
 
-/// The request id of what a node does by itself. The audit has nothing of it, so no client can say it: theirs have no space.
+/// The request id of commands that a node issues on its own. They are not audited. Clients cannot use this id, because
+/// their request ids cannot contain spaces.
 pub const OF_THE_NODE: &str = "the node";
 
-/// It travels as text in the `request_id` of an envelope, behind the id. So envelopes are as ever where nobody follows the
-/// audit, and nodes of every build can pass them on.
+/// The origin of a request. It is appended as text to the envelope's `request_id`. The envelope format therefore stays
+/// the same, and nodes of every build can forward it. Nothing is appended while no node exports the audit.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Origin {
     pub request_id: String,
-    /// The node that was asked. None: it did not know yet that somebody follows the audit.
+    /// The node that received the request. `None` if that node did not yet know that the audit is enabled.
     pub node: Option<u64>,
-    /// The client's.
+    /// The client's IP address.
     pub address: Option<IpAddr>,
-    /// He has not signed in, and the node asks for him as root: what is done is his doing.
+    /// Whether the client was not signed in, so that the node proposed the command as root. The audit still attributes
+    /// the action to the user.
     pub is_stranger: bool,
 }
 
 const STRANGER: &str = "stranger";
 
 impl Origin {
-    /// Of the text that [`fmt::Display`] makes. Any other text is a request id, which has no space in it.
+    /// Parses the output of [`fmt::Display`]. A text without spaces is a plain request id.
     pub fn read(text: &str) -> Self {
         let mut parts = text.split(' ');
         Self {

@@ -1,4 +1,5 @@
-//! What wakes somebody who waits for some of the feed's changes. Writes that it does not want must cost it next to nothing.
+//! Selects the topics that wake a follower of the change feed. Writes that the follower does not want must cost it
+//! almost nothing.
 
 use super::{ChangeKind, Filter, Wanted, index, kind_in_room, plain_kind, room_of};
 use crate::apply::Outcome;
@@ -7,14 +8,14 @@ use crate::event::Topic;
 use crate::query::{Ask, State};
 use crate::rejection::{Fatal, Rejection, Stop};
 
-/// A follower of one room is also woken once in so many revisions, to move its position past the changes of other rooms.
-/// Otherwise its next change would lie behind a long stretch of the journal.
+/// A follower of one room is also woken once per this many revisions, to move its position past the changes of other
+/// rooms. Otherwise it would have to scan a long stretch of the journal to reach its next change.
 pub(crate) const WAKE_EVERY: u64 = 4096;
-/// Odd, so that followers with neighbouring ids are woken by revisions that are far apart.
+/// A multiplier that spreads the wake-ups of followers with neighbouring ids over distant revisions. It must be odd.
 const SPREAD: u64 = 1237;
 
-/// Asks for the topics that a follower of the feed must watch. It must ask again whenever one of them has woken it. For those
-/// who may read the feed or the queue.
+/// Returns the topics that a follower of the feed must watch. The follower must repeat this query after every wake-up.
+/// The caller must be allowed to read the feed or the queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Follower {
@@ -54,20 +55,21 @@ impl Ask for Follower {
     }
 }
 
-/// Never empty.
+/// Returns the topics to watch for a filter. The list is never empty.
 fn watched(state: &State<'_>, filter: &Filter, id: u64) -> Result<Vec<Topic>, Fatal> {
     let room = filter.room;
-    // The deletion of its room ends a hook or a poll, whatever kinds it wants.
+    // Deleting the room ends a hook or a poll, so watch for that even if the filter excludes it.
     let is_watched =
         |kind: &&ChangeKind| filter.admits_kind(**kind) || (room.is_some() && **kind == ChangeKind::RoomDeleted);
     let kinds = ChangeKind::ALL.iter().filter(is_watched);
     let changes = kinds.map(|kind| Topic::Changes(room, *kind));
-    // With the index, any number of unwanted changes is skipped at the same cost.
+    // The index skips any number of unwanted changes at a fixed cost, so no periodic wake-up is needed.
     let indexed = index::covered(&state.read, filter, state.system.revision)?;
     if room.is_none() && indexed.is_some_and(|kinds| !kinds.is_empty()) {
         return Ok(changes.collect());
     }
-    // A follower of a quiet room skips the journal too. Others are woken when one take's worth has been written.
+    // A follower of a quiet room can also skip ahead cheaply. Other followers are woken after as many revisions as one
+    // take can scan.
     let every = if room.is_some() {
         WAKE_EVERY
     } else {
@@ -77,7 +79,7 @@ fn watched(state: &State<'_>, filter: &Filter, id: u64) -> Result<Vec<Topic>, Fa
     Ok(changes.chain(remainders.map(Topic::Remainder)).collect())
 }
 
-/// The topics of a command's changes. Those of records, services and elections come from [`super::name`].
+/// Returns the topics of a command's changes. The topics of records, services and elections come from [`super::name`].
 pub(crate) fn topics(outcome: &Outcome) -> impl Iterator<Item = Topic> {
     let events = outcome.events.iter().map(|event| {
         let kind = plain_kind(event.touched()).unwrap_or_else(|| kind_in_room(&event.body));

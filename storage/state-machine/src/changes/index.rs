@@ -1,6 +1,6 @@
-//! Where the journal has changes of each kind, so that a reader who wants some kinds need not read the others.
+//! An index of the journal by kind of change, so that a reader can skip the kinds that it does not want.
 //!
-//! The index has a row for each kind that occurs in a block of revisions. So most entries of the log add nothing to it.
+//! The index has one row for each kind that occurs in a block of revisions, so most log entries add nothing to it.
 
 use std::collections::BTreeSet;
 
@@ -16,10 +16,10 @@ use crate::rejection::Fatal;
 use crate::rows::Row;
 use crate::view::{Overlay, View};
 
-/// Revisions of a block. Stored keys depend on it.
+/// The number of revisions in a block. Stored keys depend on it.
 const BLOCK: u64 = 64;
 
-/// The key says all.
+/// An empty value. All data is in the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct KindBlockRow {}
 
@@ -34,13 +34,13 @@ fn key(kind: ChangeKind, rev: Revision) -> at::KindBlock {
     at::KindBlock { kind, block }
 }
 
-/// Starts the index. It lacks the changes up to now.
+/// Starts the index. It does not cover earlier changes.
 pub(crate) fn begin<V: View>(context: &mut Context<'_, V>) {
     let after = context.system.revision;
     context.put_unseen(at::KindIndexStart {}, &KindIndexStartRow { after });
 }
 
-/// Adds what an entry of the log has touched.
+/// Adds the changes of one log entry to the index.
 pub(crate) fn record<V: View>(
     state: &mut Overlay<V>,
     space: SpaceId,
@@ -59,7 +59,7 @@ pub(crate) fn record<V: View>(
     Ok(())
 }
 
-/// The kinds that the filter names, if the index has all their changes after the revision.
+/// Returns the filter's kinds, if it names any and the index covers all changes after the revision `after`.
 pub(super) fn covered<'f, V: View + ?Sized>(
     read: &Reader<'_, V>,
     filter: &'f Filter,
@@ -72,7 +72,8 @@ pub(super) fn covered<'f, V: View + ?Sized>(
     Ok(start.filter(|start| start.after <= after).map(|_| kinds))
 }
 
-/// How far a reader who has seen `seen` can move on without missing a wanted change. None: no wanted change follows.
+/// Returns the revision to which a reader at `seen` can skip without missing a wanted change. Returns `None` if no
+/// wanted change follows.
 pub(super) fn skip<V: View + ?Sized>(
     read: &Reader<'_, V>,
     filter: &Filter,
@@ -93,7 +94,7 @@ pub(super) fn skip<V: View + ?Sized>(
     Ok(blocks.first().map(before))
 }
 
-/// The journal has forgotten all before this revision.
+/// Deletes the index blocks that end before `kept_from`, after the journal was trimmed.
 pub(super) fn trim<V: View>(context: &mut Context<'_, V>, kept_from: Revision) -> Result<(), Fatal> {
     for &kind in ChangeKind::ALL {
         let [from, to] = [Revision(0), kept_from].map(|rev| key(kind, rev).encode(context.space));

@@ -1,4 +1,4 @@
-//! The present content of changes.
+//! Adds the current content to the items of the change feed.
 
 use super::{Item, Named};
 use crate::entity::User;
@@ -13,24 +13,24 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::stream::{RoomChangeBody, told_at};
 use crate::view::View;
 
-/// An answer ends with the change that brings its contents above this.
+/// The size limit of a response. The change that reaches the limit is still included.
 const BYTES_MAX: usize = 4 << 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Shown {
     pub item: Item,
-    /// None: it happened outside rooms, or the room's name is not known any more.
+    /// The room's name. `None` if the change has no room, or if the name is no longer known.
     pub room: Option<String>,
     pub content: Content,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Content {
-    /// As the room's own stream tells it.
+    /// A change in a room, in the same form as in the room's stream.
     InRoom(RoomChangeBody),
     RoomDeleted(RoomId),
     Receipt(MemberReading),
-    /// Without the e-mail address.
+    /// The user, without the e-mail address.
     User(Box<User>),
     UserDeleted(UserId),
     Account {
@@ -49,14 +49,14 @@ pub enum Content {
         service: String,
         instance: String,
     },
-    /// The kind of the change says it all.
+    /// The change has no content besides its kind.
     Nothing,
-    /// What the change was about is not kept any more.
+    /// The changed object is no longer stored.
     Gone,
 }
 
 impl Content {
-    /// About, in memory.
+    /// Returns the approximate size in memory.
     fn bytes(&self) -> usize {
         let of = |text: &Option<String>| text.as_ref().map_or(0, String::len);
         match self {
@@ -71,8 +71,8 @@ impl Content {
     }
 }
 
-/// The contents of the items, in their order: of the first one, and of more as long as the answer is below 4 MiB. For admins
-/// and services.
+/// Returns the contents of the items, in order. It always includes the first item, and stops once the response reaches
+/// 4 MiB. For admins and services.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShowChanges<'a> {
     pub items: &'a [Item],

@@ -13,7 +13,7 @@ use crate::rows::{Decided, Row};
 use crate::version::BUS;
 use crate::view::View;
 
-/// Of one queue. The oldest makes room for one more.
+/// The maximum number of dead letters per queue. At the limit, the oldest one is dropped.
 pub const DEAD_MAX: u64 = 10_000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -34,7 +34,7 @@ pub(super) fn bury<V: View>(
 ) -> Result<(), Fatal> {
     for failed in failed {
         let key = key(queue, failed.item.position);
-        // A group that was moved back can fail at the same change again.
+        // A group that was rewound can fail on the same change again.
         window.counters.dead += u64::from(context.read().row(key)?.is_none());
         context.put_unseen(key, &DeadRow { failed });
     }
@@ -60,19 +60,19 @@ fn forget<V: View>(context: &mut Context<'_, V>, queue: Revision, window: &mut W
     window.counters.dead -= 1;
 }
 
-/// Makes dead letters pending again, with new attempts. A hook can also repeat what it has lately delivered, and stops waiting
-/// for a pending delivery that is named. It takes no revision.
+/// Makes dead letters pending again and resets their attempts. For a hook, it can also repeat recent successful
+/// deliveries. Naming a change that is still pending ends the queue's retry delays. This takes no revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Requeue {
     pub queue: Queue,
-    /// None: the oldest dead letters, as many as there is space for.
+    /// The changes to requeue. `None` means the oldest dead letters, as many as fit in the window.
     pub positions: Option<Vec<Position>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Requeued {
     pub requeued: u64,
-    /// Dead letters.
+    /// The number of dead letters that remain.
     pub left: u64,
 }
 
@@ -113,7 +113,7 @@ impl Rules for Requeue {
                 let delivered = window.delivered.iter().find(is_it);
                 delivered.ok_or(QueueRefusal::NoLetter { position })?.item
             };
-            // The settings have changed since. A hook's maker may have no right to that room any more.
+            // The filter has changed since the delivery. The hook's creator may no longer have access to that room.
             if !row.filter.admits(&item) {
                 window.counters.dropped += 1;
                 continue;

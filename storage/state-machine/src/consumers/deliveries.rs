@@ -1,4 +1,4 @@
-//! Handing changes out, and taking them back.
+//! Commands that lease a queue's changes to consumers, and that acknowledge or fail them.
 //!
 //! These commands take no revision. Otherwise each delivery would be a change, which would have to be delivered.
 
@@ -19,18 +19,20 @@ use crate::version::BUS;
 use crate::view::View;
 use crate::{fields, hooks};
 
-/// Of one take.
+/// The maximum number of deliveries in one take.
 pub const DELIVERIES_MAX: u32 = 1000;
-/// Of each list of one command that settles.
+/// The maximum length of each list in a `SettleDeliveries`.
 const SETTLED_MAX: usize = super::PENDING_MAX;
-/// Revisions that a take looks through. It runs in apply, and holds up the writes behind it.
+/// The maximum number of revisions that a take scans. A take runs in apply, so it delays the writes behind it.
 pub(crate) const TAKE_LOOKS_MAX: usize = 1024;
-/// A look that finds nothing in so many revisions asks for a take, so that the next look can begin after them.
+/// A peek that finds nothing in this many revisions requests a take. The take advances the cursor, so the next peek
+/// starts after them.
 const PEEK_LOOKS_MAX: usize = 128;
-/// The same after so many revisions that it could pass over without a look. It is less than what is written between two
-/// wake-ups of a waiting queue, so that each of them moves the queue on.
+/// A peek also requests a take if it skipped this many revisions without reading them. This is less than the interval
+/// between two wake-ups of a waiting queue, so every wake-up advances the cursor.
 const PASSED_OVER_MAX: u64 = changes::WAKE_EVERY / 2;
-/// The same when unwanted changes are this old: else the journal would forget them, and the queue would report a loss.
+/// A peek also requests a take if the unwanted changes after the cursor are this old. Otherwise the journal would be
+/// trimmed past the cursor, and the queue would report lost changes.
 const PASSED_OVER_MS_MAX: u64 = 60_000;
 
 /// Leases the next changes of a queue.
@@ -38,16 +40,17 @@ const PASSED_OVER_MS_MAX: u64 = 60_000;
 pub struct TakeDeliveries {
     pub queue: Queue,
     pub max: u32,
-    /// Random, or made of an idempotency key. A take that is repeated with it gets what is still out with it, and no more.
+    /// Identifies the take. It is random, or derived from an idempotency key. Repeating a take with the same value
+    /// returns its outstanding deliveries and no new ones.
     pub taker: u128,
-    /// A hook needs one, and a group has none.
+    /// The sender of a hook's deliveries. Required for a hook, and `None` for a group.
     pub runner: Option<Runner>,
 }
 
-/// It can be empty although [`Peek`] asked for it.
+/// The result of a take. It can be empty even if [`Peek`] requested the take.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Taken {
-    /// In the order of the feed.
+    /// The deliveries, in feed order.
     pub deliveries: Vec<Delivery>,
     pub lost: Option<Lost>,
 }
@@ -56,7 +59,7 @@ impl Rules for TakeDeliveries {
     const TRAITS: Traits = Traits {
         since: BUS,
         long: true,
-        // Writes over what is there.
+        // A take overwrites the existing window row.
         frees_space: true,
     };
 
@@ -65,7 +68,7 @@ impl Rules for TakeDeliveries {
         if self.runner.is_some() != (self.queue.kind == QueueKind::Hook) {
             return Err(Rejection::new(
                 Code::BadRequest,
-                "a hook has a runner, and a group none",
+                "a runner is required for a hook and not allowed for a group",
             ));
         }
         self.queue.check()
@@ -108,7 +111,7 @@ impl Rules for TakeDeliveries {
     }
 }
 
-/// Whether it is the hook of a deleted room, and has delivered all that there was.
+/// Returns whether the queue is a hook of a deleted room that has nothing left to deliver.
 fn is_over<V: View + ?Sized>(
     read: &Reader<'_, V>,
     now: Revision,
@@ -127,7 +130,7 @@ fn lost_of(window: &WindowRow, taker: u128) -> Option<Lost> {
     window.lost.filter(|(_, told)| *told == taker).map(|(lost, _)| lost)
 }
 
-/// The queue and its window, if the caller may take its deliveries.
+/// Returns the queue and its window, if the caller may take its deliveries.
 fn open<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, queue: &Queue) -> Result<(QueueRow, WindowRow), Stop> {
     let row = queue.find(read, who)?;
     if queue.kind == QueueKind::Hook && !who.is_root() {
@@ -137,7 +140,8 @@ fn open<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, queue: &Queue) -> Res
     Ok((row, window))
 }
 
-/// Reads the feed into the window until `wanted` changes are ready. None: the journal does not reach back to the cursor.
+/// Reads the feed into the window until `wanted` changes are ready. Returns `None` if the journal does not reach back
+/// to the cursor.
 fn fill<V: View + ?Sized>(
     read: &Reader<'_, V>,
     row: &QueueRow,
@@ -164,13 +168,14 @@ fn fill<V: View + ?Sized>(
     Ok(walked)
 }
 
-/// Ends deliveries. Those that are not out any more are ignored, so it is safe to repeat.
+/// Acknowledges, fails or returns deliveries. Deliveries that are no longer outstanding are ignored, so the command is
+/// safe to repeat.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SettleDeliveries {
     pub queue: Queue,
     pub acks: Vec<DeliveryId>,
     pub nacks: Vec<Nack>,
-    /// The node has taken them, but not passed them on. They count as no attempt.
+    /// Deliveries that the node took but never sent. They do not count as attempts.
     pub unsent: Vec<DeliveryId>,
 }
 
@@ -213,21 +218,21 @@ impl Rules for SettleDeliveries {
     }
 }
 
-/// Whether a take is worth proposing. [`changes::Follower`] says when to ask again.
+/// Checks whether a take is worth proposing. [`changes::Follower`] gives the topics that signal when to check again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Peek {
     pub queue: Queue,
-    /// As in the take.
+    /// The `taker` that the take would use.
     pub taker: u128,
     pub runner: Option<Runner>,
-    /// The replicated clock as the node reckons it: the stored one stands still while nothing is written.
+    /// The node's estimate of the replicated clock. The stored clock does not advance while nothing is written.
     pub now_ms: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Peeked {
     Take,
-    /// Until something is written, and at most so long.
+    /// Wait for a write, but no longer than `due_in_ms`.
     Wait {
         due_in_ms: Option<u64>,
     },

@@ -1,4 +1,4 @@
-//! What groups and hooks refuse.
+//! The refusals of consumer groups and hooks.
 
 use bincode::{Decode, Encode};
 
@@ -7,7 +7,7 @@ use crate::ids::Position;
 use crate::refusal::Refusal;
 use crate::rejection::{Code, Stop};
 
-/// Tags are never reused, and the fields of a kind never change.
+/// A refusal that concerns a queue or an incoming hook. Tags are never reused, and a variant's fields never change.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum QueueRefusal {
     NoQueue {
@@ -62,25 +62,25 @@ impl QueueRefusal {
         match self {
             Self::NoQueue { queue } => format!("there is no {} \"{}\"", queue.kind.word(), queue.name),
             Self::TooManyQueues { kind, queues_max } => {
-                format!("a store has at most {queues_max} {}s: delete one first", kind.word())
+                format!("a store can have at most {queues_max} {}s: delete one first", kind.word())
             }
             Self::TooManyOwnHooks { hooks_max } => {
-                format!("an owner of rooms has at most {hooks_max} hooks: delete one first")
+                format!("a room owner can have at most {hooks_max} hooks: delete one first")
             }
             Self::ChangesGone { position } => {
-                format!("the changes after the position {position} are not kept any more: begin at \"start\"")
+                format!("the changes after position {position} are no longer stored: begin at \"start\"")
             }
-            Self::NoLetter { position } => format!("no failed or lately delivered change has the position {position}"),
+            Self::NoLetter { position } => format!("no failed or recently delivered change has position {position}"),
             Self::WindowFull { pending_max } => {
                 format!("{pending_max} deliveries are pending: try again when some are done")
             }
-            Self::NotTheRunner => "only the present leader sends what hooks deliver".to_owned(),
+            Self::NotTheRunner => "only the current leader can send hook deliveries".to_owned(),
             Self::OwnersOnly { room } => {
-                format!("only its owners, admins and services have hooks of the room \"{room}\"")
+                format!("only room owners, admins and services can manage the hooks of room \"{room}\"")
             }
             Self::NoIncoming => "there is no such incoming hook".to_owned(),
             Self::TooManyIncoming { incoming_max } => {
-                format!("a room has at most {incoming_max} incoming hooks: delete one first")
+                format!("a room can have at most {incoming_max} incoming hooks: delete one first")
             }
             Self::SenderIsStranger { user, room } => format!("sender: \"{user}\" is not in the room \"{room}\""),
         }

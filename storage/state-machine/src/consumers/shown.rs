@@ -1,4 +1,4 @@
-//! What can be asked about groups and hooks.
+//! Queries about consumer groups and hooks.
 
 use bincode::{Decode, Encode};
 
@@ -18,16 +18,16 @@ use crate::view::View;
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct QueueInfo {
     pub name: String,
-    /// The revision that made it. A later queue of the same name has another.
+    /// The revision that created the queue. A later queue with the same name has a different id.
     pub id: Revision,
     pub rev: Revision,
     pub wanted: Wanted,
     pub visibility_ms: u64,
     pub attempts_max: u32,
     pub hook: Option<Hook>,
-    /// Every change up to here is acknowledged or dead.
+    /// Every change up to this position is acknowledged or a dead letter.
     pub position: Position,
-    /// Revisions of the store after the position, wanted or not.
+    /// The number of revisions after `position`, including those that the filter excludes.
     pub behind: u64,
     pub pending: u64,
     pub counters: Counters,
@@ -35,7 +35,7 @@ pub struct QueueInfo {
 }
 
 impl QueueInfo {
-    /// `now` is the store's revision.
+    /// Builds the status of a queue. `now` is the store's current revision.
     pub(super) fn of<V: View + ?Sized>(
         read: &Reader<'_, V>,
         now: Revision,
@@ -85,7 +85,7 @@ impl Ask for GetQueue {
     }
 }
 
-/// The groups or the hooks that the caller may manage, by name.
+/// Lists the groups or hooks that the caller may manage, ordered by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListQueues {
     pub kind: QueueKind,
@@ -96,7 +96,7 @@ pub struct ListQueues {
 impl Ask for ListQueues {
     type Answer = Listed<QueueInfo>;
 
-    /// Each has a window to read.
+    /// The query reads the window of every listed queue.
     fn may_take_long(&self) -> bool {
         true
     }
@@ -130,16 +130,16 @@ impl Ask for ListQueues {
 pub enum DeliveryState {
     Pending,
     Dead,
-    /// The last hundred of a hook.
+    /// Successfully delivered. Only hooks record these, and only the last 100.
     Delivered,
 }
 
-/// A change, and what became of its deliveries.
+/// A change with the history of its delivery attempts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Letter {
     pub item: Item,
     pub attempts: u32,
-    /// Of the last failure.
+    /// The reason for the last failure.
     pub reason: Option<String>,
 }
 
@@ -153,7 +153,7 @@ impl From<&Pending> for Letter {
     }
 }
 
-/// A queue's changes in one state, in the order of the feed.
+/// Lists a queue's changes that are in one delivery state, in feed order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListLetters {
     pub queue: Queue,

@@ -1,7 +1,7 @@
 //! The changes that a queue has read from the feed and that are not acknowledged yet.
 //!
-//! Each room is a lane. A taker leases a run from the front of a lane, and the lane gives out nothing more until the whole run
-//! has come back. That keeps the order in a room, and lets rooms overtake each other.
+//! Each room has its own lane. A consumer leases consecutive changes from the front of a lane, and the lane delivers
+//! nothing more until all of them are settled. This keeps the order within a room, while rooms can overtake each other.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -13,20 +13,20 @@ use crate::changes::Item;
 use crate::ids::{Position, Revision, RoomId};
 use crate::journal::order;
 
-/// The queue reads no further in the feed while so many are pending. The window is one row, of about 100 kB then,
-/// and 600 kB if each has failed.
+/// The maximum number of pending changes. At the limit, the queue stops reading the feed. A full window is one row of
+/// about 100 kB, or 600 kB if every change has failed.
 pub const PENDING_MAX: usize = 4096;
-/// Of the reason of a failure, while the change is pending. A dead letter has the whole reason.
+/// The length to which a failure's reason is cut while the change is pending. A dead letter keeps the full reason.
 const REASON_BYTES_MAX: usize = 128;
-/// What a hook remembers of its successes. The oldest is forgotten.
+/// The number of successful deliveries that a hook remembers. At the limit, the oldest one is dropped.
 const DELIVERED_MAX: usize = 100;
 
-/// Names one delivery of a change. Written `queue-number`.
+/// Identifies one delivery of a change. Formatted as `queue-number`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct DeliveryId {
-    /// The revision that made the queue.
+    /// The revision that created the queue.
     pub queue: Revision,
-    /// From 1.
+    /// The delivery's number within the queue, starting at 1.
     pub number: u64,
 }
 
@@ -51,47 +51,48 @@ impl FromStr for DeliveryId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Delivery {
     pub id: DeliveryId,
-    /// From 1.
+    /// The number of this attempt, starting at 1.
     pub attempt: u32,
-    /// How many of the earlier attempts failed at this change. The others ended with an earlier change of its room.
+    /// How many earlier attempts failed on this change. The other attempts were cancelled, for example because an
+    /// earlier change of the same room failed.
     pub failures: u32,
     pub item: Item,
 }
 
-/// A delivery has failed.
+/// A negative acknowledgement, which reports that a delivery failed.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Nack {
     pub id: DeliveryId,
-    /// How long its room waits.
+    /// How long to pause the deliveries of the change's room before the retry.
     pub delay_ms: u64,
     pub reason: Option<String>,
 }
 
-/// The changes between these positions were not kept long enough.
+/// A range of changes that were trimmed from the journal before the queue read them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Lost {
     pub from: Position,
     pub to: Position,
 }
 
-/// Who sends what a hook delivers. The leases of one runner end when another one takes.
+/// The task on the leader that sends a hook's deliveries. A take by a new runner ends the leases of the previous one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Runner {
-    /// Of its leadership. A runner of an earlier term is refused.
+    /// The leader's Raft term. A runner from an earlier term is refused.
     pub term: u64,
-    /// Random, so that the same leader can begin again.
+    /// A random number, so that a leader can start a new runner within the same term.
     pub run: u64,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Counters {
-    /// Deliveries, also repeated ones.
+    /// The number of deliveries, including repeated ones.
     pub delivered: u64,
     pub redelivered: u64,
     pub acked: u64,
-    /// Dead letters that are kept.
+    /// The number of stored dead letters.
     pub dead: u64,
-    /// Dead letters that had to make room, or were no longer wanted when they were requeued.
+    /// The number of dead letters that were dropped at the limit, or that no longer matched the filter when requeued.
     pub dropped: u64,
 }
 
@@ -100,9 +101,9 @@ pub(super) struct Pending {
     pub(super) item: Item,
     pub(super) attempts: u32,
     failures: u32,
-    /// Of the last failure.
+    /// The reason for the last failure.
     pub(super) reason: Option<String>,
-    /// The number of the delivery that is out.
+    /// The number of the outstanding delivery, if there is one.
     out: Option<u64>,
 }
 
@@ -114,15 +115,16 @@ struct Lease {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 struct Lane {
-    /// By position, and never empty.
+    /// The lane's changes, sorted by position. Never empty.
     pending: Vec<Pending>,
-    /// There is one as long as a delivery is out.
+    /// The lease on the lane. It exists while any delivery is outstanding.
     lease: Option<Lease>,
     rests_until_ms: u64,
 }
 
 impl Lane {
-    /// How many it can give out now. A change that has failed goes alone, so that no other is blamed for it.
+    /// Returns how many changes the lane can deliver now. A change that has failed is delivered alone, so that its next
+    /// failure is not counted against other changes.
     fn run(&self, now_ms: u64) -> usize {
         if self.lease.is_some() || self.rests_until_ms > now_ms {
             return 0;
@@ -130,7 +132,8 @@ impl Lane {
         self.pending.iter().take_while(|it| it.failures == 0).count().max(1)
     }
 
-    /// Counts a failure of one delivery, and takes back the later ones. Answers the change if that was its last chance.
+    /// Counts a failure of one delivery and cancels the later deliveries in the lane. Removes and returns the change if
+    /// it has no attempts left.
     fn fail(&mut self, place: usize, reason: Option<String>, attempts_max: u32) -> Option<Pending> {
         self.pending[place..].iter_mut().for_each(|it| it.out = None);
         let failed = &mut self.pending[place];
@@ -147,16 +150,16 @@ impl Lane {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct WindowRow {
-    /// Every wanted change up to here is pending, acknowledged or dead.
+    /// Every wanted change up to this position is pending, acknowledged or a dead letter.
     pub(super) cursor: Position,
-    /// Changes outside rooms are under none.
+    /// One lane per room. The key `None` holds the changes that have no room.
     lanes: BTreeMap<Option<RoomId>, Lane>,
     last_number: u64,
     pub(super) runner: Option<Runner>,
     pub(super) counters: Counters,
-    /// The last loss, and the taker that was told.
+    /// The most recent range of lost changes, and the taker to which it was reported.
     pub(super) lost: Option<(Lost, u128)>,
-    /// Only hooks have any.
+    /// The most recent successful deliveries. Always empty for a group.
     pub(super) delivered: VecDeque<Pending>,
 }
 
@@ -173,28 +176,29 @@ impl WindowRow {
         }
     }
 
-    /// In no order.
+    /// Returns all pending changes, in no particular order.
     pub(super) fn pending(&self) -> impl Iterator<Item = &Pending> {
         self.lanes.values().flat_map(|lane| &lane.pending)
     }
 
-    /// How many more it can hold.
+    /// Returns how many more changes the window can hold.
     pub(super) fn space(&self) -> usize {
         PENDING_MAX - self.lanes.values().map(|lane| lane.pending.len()).sum::<usize>()
     }
 
-    /// How many it can give out now.
+    /// Returns how many changes can be delivered now.
     pub(super) fn ready(&self, now_ms: u64) -> usize {
         self.lanes.values().map(|lane| lane.run(now_ms)).sum()
     }
 
-    /// When a lane that waits or is leased becomes free by itself.
+    /// Returns the earliest time at which a lane's retry delay or lease ends.
     pub(super) fn due_ms(&self) -> Option<u64> {
         let due = |lane: &Lane| lane.lease.map_or(lane.rests_until_ms, |lease| lease.until_ms);
         self.lanes.values().map(due).filter(|due| *due < u64::MAX).min()
     }
 
-    /// Adds a change, unless it is pending already. Whether it can be given out now, as far as its lane's front shows.
+    /// Adds a change unless it is already pending. Returns whether it was added and can be delivered now, judging by
+    /// the front of its lane.
     pub(super) fn admit(&mut self, item: Item, now_ms: u64) -> bool {
         let lane = self.lanes.entry(item.room()).or_default();
         let by_position = |it: &Pending| order(it.item.position);
@@ -212,7 +216,7 @@ impl WindowRow {
         lane.lease.is_none() && lane.rests_until_ms <= now_ms && lane.pending[0].failures == 0
     }
 
-    /// Leases up to `max` changes. The lane with the oldest change comes first.
+    /// Leases up to `max` changes, starting with the lane that has the oldest change.
     pub(super) fn lease(&mut self, max: usize, taker: u128, now_ms: u64, until_ms: u64) {
         let mut lanes: Vec<&mut Lane> = self.lanes.values_mut().collect();
         lanes.sort_by_key(|lane| order(lane.pending[0].item.position));
@@ -231,7 +235,8 @@ impl WindowRow {
         }
     }
 
-    /// Gives the leases of a taker a new end: the taker asks again because it never got the answer. False: it has none.
+    /// Extends the leases of a taker that repeats its take because it never got the response. Returns false if the
+    /// taker has no leases.
     pub(super) fn prolong(&mut self, taker: u128, until_ms: u64) -> bool {
         let mut has_any = false;
         for lease in self.lanes.values_mut().filter_map(|lane| lane.lease.as_mut()) {
@@ -242,7 +247,7 @@ impl WindowRow {
         has_any
     }
 
-    /// What is out with a taker, in the order of the feed.
+    /// Returns a taker's outstanding deliveries, in feed order.
     pub(super) fn leased(&self, queue: Revision, taker: u128) -> Vec<Delivery> {
         let lanes = self.lanes.values();
         let leased = lanes.filter(|lane| lane.lease.is_some_and(|lease| lease.taker == taker));
@@ -259,7 +264,8 @@ impl WindowRow {
         deliveries
     }
 
-    /// Ends the leases whose time is over, as a failure of their first change. Answers the changes that are dead now.
+    /// Ends expired leases and counts each as a failure of its first change. Returns the changes that have become dead
+    /// letters.
     pub(super) fn expire(&mut self, now_ms: u64, attempts_max: u32) -> Vec<Pending> {
         let mut dead = Vec::new();
         for lane in self.lanes.values_mut() {
@@ -274,7 +280,7 @@ impl WindowRow {
         dead
     }
 
-    /// `remember`: keep the last ones for a look.
+    /// Removes the acknowledged changes. If `remember` is true, keeps the most recent ones in `delivered`.
     pub(super) fn ack(&mut self, numbers: &BTreeSet<u64>, remember: bool) {
         for lane in self.lanes.values_mut() {
             for done in lane.pending.extract_if(.., |it| is_among(it, numbers)) {
@@ -289,7 +295,8 @@ impl WindowRow {
         self.tidy();
     }
 
-    /// Of several in one lane the first has failed, and the others are only taken back. Answers the changes that are dead now.
+    /// Fails the given deliveries. If several are in one lane, only the first counts as failed and the rest are
+    /// cancelled. Returns the changes that have become dead letters.
     pub(super) fn nack(&mut self, nacks: &BTreeMap<u64, &Nack>, now_ms: u64, attempts_max: u32) -> Vec<Pending> {
         let mut dead = Vec::new();
         for lane in self.lanes.values_mut() {
@@ -305,7 +312,7 @@ impl WindowRow {
         dead
     }
 
-    /// Takes back deliveries that nobody has seen, with the later ones of their lanes. They do not count as attempts.
+    /// Cancels deliveries that were never sent, and the later deliveries in their lanes. They do not count as attempts.
     pub(super) fn take_back(&mut self, numbers: &BTreeSet<u64>) {
         for lane in self.lanes.values_mut() {
             let from_first = lane.pending.iter_mut().skip_while(|it| !is_among(it, numbers));
@@ -318,7 +325,7 @@ impl WindowRow {
         self.tidy();
     }
 
-    /// Ends all leases. That is no failure of their changes.
+    /// Sets the runner and ends all leases, without counting failures.
     pub(crate) fn change_runner(&mut self, runner: Option<Runner>) {
         self.runner = runner;
         for lane in self.lanes.values_mut() {
@@ -327,7 +334,7 @@ impl WindowRow {
         self.tidy();
     }
 
-    /// Lets all lanes that wait after a failure go on at once.
+    /// Ends the retry delays of all lanes.
     pub(crate) fn end_rests(&mut self) {
         self.lanes.values_mut().for_each(|lane| lane.rests_until_ms = 0);
     }

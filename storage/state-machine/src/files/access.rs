@@ -1,4 +1,5 @@
-//! Who may read a file: its sender, whoever may read a message that names it, and everybody if it is an avatar.
+//! Access to files. A file is readable by its sender, by anyone who may read a message that refers to it, and by all
+//! users if it is an avatar.
 
 use super::naming::FILE_ROOMS_MAX;
 use super::{File, FileId, FileRow, LinkKey};
@@ -14,7 +15,7 @@ use crate::view::View;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFile {
     pub file: FileId,
-    /// Root asks whether this user may read it: a link is worth no more than the rights of whoever made it.
+    /// The user whose rights to check instead of root's. A link grants no more access than its creator has.
     pub on_behalf_of: Option<UserId>,
 }
 
@@ -39,7 +40,7 @@ impl Ask for GetFile {
     fn answer(&mut self, State { read, who, .. }: &State<'_>) -> Result<Readable, Stop> {
         let file = self.file;
         let row = read.row(at::File { file })?.ok_or(Refusal::NoFile { file })?;
-        // A copy, because the audit has told of the link when it was made.
+        // Check with a copy of the caller, so that this read is not audited. The link was audited when it was created.
         let other = match self.on_behalf_of.filter(|_| who.is_root()) {
             None => None,
             Some(UserId::ROOT) => Some(who.clone()),
@@ -65,7 +66,7 @@ impl Ask for GetFile {
     }
 }
 
-/// The audit tells only of what an admin could not have read as a plain user.
+/// Returns whether the caller may read the file. Flags the read for the audit only if it needed admin rights.
 pub(super) fn may_read<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &FileRow) -> Result<bool, Fatal> {
     if is_for(read, who, row)? {
         return Ok(true);
@@ -74,7 +75,8 @@ pub(super) fn may_read<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &
     Ok(who.is_admin())
 }
 
-/// Without the rights of an admin. Costs a few rows for each room that names the file, however many messages do.
+/// Returns whether the caller may read the file without admin rights. Reads a few rows per room that refers to the
+/// file, regardless of the number of messages.
 pub(super) fn is_for<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &FileRow) -> Result<bool, Fatal> {
     if row.sender == who.id || row.avatars > 0 {
         return Ok(true);
@@ -89,7 +91,7 @@ pub(super) fn is_for<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, row: &Fi
         .scan(&range.start, &range.end, false, FILE_ROOMS_MAX as usize)?
     {
         let room = at::FileRoom::decode(&key)?.room;
-        // A deleted room is listed until the sweep comes to it.
+        // A deleted room stays listed until it is swept.
         let Some(room) = read.row(at::Room { room })? else {
             continue;
         };

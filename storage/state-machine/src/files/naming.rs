@@ -1,4 +1,5 @@
-//! What names a file: messages, counted by room, and avatars. A file that nothing names waits in a queue for its removal.
+//! Counts the references to a file from messages (per room) and from avatars. A file without references is queued for
+//! removal.
 
 use bincode::{Decode, Encode};
 
@@ -12,9 +13,10 @@ use crate::rejection::{Fatal, Stop};
 use crate::version::FILES;
 use crate::view::View;
 
-/// Bounds the search for a room in which a reader may see the file. One more room is refused.
+/// The maximum number of rooms that may refer to one file. It bounds the cost of an access check. Further rooms are
+/// refused.
 pub(super) const FILE_ROOMS_MAX: u64 = 200;
-/// Files of other people that one send brings into a room: each costs such a search. One more is refused.
+/// The maximum number of other users' files that one send may bring into a room, because each needs an access check.
 const FORWARDED_MAX: u64 = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -31,7 +33,7 @@ pub(crate) struct DroppedRoomRow {}
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UnnamedRow {}
 
-/// Writes the row, and keeps its place in the queue true.
+/// Writes a file's row and updates its entry in the removal queue.
 pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     let file = row.file.id;
     if let Some(goes_ms) = row.goes_ms.take() {
@@ -45,8 +47,8 @@ pub(super) fn put<V: View>(context: &mut Context<'_, V>, mut row: FileRow) {
     context.put(at::File { file }, &row);
 }
 
-/// A new message of the caller, who may read the room, names these files. Returns what its row keeps of them.
-/// `forwarded` counts through the whole send.
+/// Adds references to the files of a new message, and returns the packed files for the message row. The caller must be
+/// allowed to read the room. `forwarded` counts other users' files across the whole send.
 pub(crate) fn name_in<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -61,7 +63,8 @@ pub(crate) fn name_in<V: View>(
         let before = read.row(at::FileRoom { file, room })?.map_or(0, |here| here.messages);
         if before == 0 {
             if row.sender != context.who.id && !context.who.is_root() {
-                // An admin would else bring a file into a room of their own, and read it there past the audit.
+                // Ignore admin rights. Otherwise an admin could post the file to their own room and read it there
+                // unaudited.
                 if !is_for(&read, &context.who, &row)? {
                     return Err(Refusal::UnknownFile { file }.into());
                 }
@@ -89,7 +92,7 @@ pub(crate) fn name_in<V: View>(
     Ok(pack(&named))
 }
 
-/// A message with these files is redacted or removed.
+/// Removes the file references of a message that is being redacted or removed.
 pub(crate) fn release_in<V: View>(context: &mut Context<'_, V>, room: RoomId, packed: &[u8]) -> Result<(), Fatal> {
     for file in unpack(packed)? {
         let place = at::FileRoom { file: file.id, room };
@@ -101,7 +104,7 @@ pub(crate) fn release_in<V: View>(context: &mut Context<'_, V>, room: RoomId, pa
     Ok(())
 }
 
-/// No message of the room names the file any more.
+/// Removes a room's reference to a file, once no message in the room refers to it.
 pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, file: FileId) -> Result<(), Fatal> {
     context.delete(at::FileRoom { file, room });
     context.delete(at::RoomFile { room, file });
@@ -111,7 +114,7 @@ pub(super) fn leave<V: View>(context: &mut Context<'_, V>, room: RoomId, file: F
     Ok(())
 }
 
-/// The room is deleted. It may have any number of files, so they are left to the sweep.
+/// Queues a deleted room for the sweep, which releases its files. There may be too many to release here.
 pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> Result<(), Fatal> {
     let range = Group::of::<at::RoomFile>(room).range(context.space);
     if context.version >= FILES && !context.state.scan(&range.start, &range.end, false, 1)?.is_empty() {
@@ -120,7 +123,7 @@ pub(crate) fn drop_room<V: View>(context: &mut Context<'_, V>, room: RoomId) -> 
     Ok(())
 }
 
-/// Either avatar may also be an address, or none.
+/// Moves a user's avatar reference from one file to another. `from` and `to` may also be URLs or `None`.
 pub(crate) fn change_avatar<V: View>(
     context: &mut Context<'_, V>,
     from: Option<&str>,

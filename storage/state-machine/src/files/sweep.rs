@@ -1,4 +1,4 @@
-//! The removal of files that nothing has named for a day, and the release of the files of deleted rooms.
+//! Removes files that have had no references for a day, and releases the files of deleted rooms.
 
 use bincode::{Decode, Encode};
 
@@ -14,10 +14,10 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::version::FILES;
 use crate::view::View;
 
-/// Files that one command releases, and as many that it removes. The next command goes on.
+/// The maximum number of files that one command releases, and also the maximum that it removes.
 const SWEPT_MAX: usize = 256;
 
-/// One bounded step. For root: the leader.
+/// Runs one bounded step of the file sweep. The leader proposes it as root.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SweepFiles;
 
@@ -56,7 +56,7 @@ impl Rules for SweepFiles {
     }
 }
 
-/// Whether [`SweepFiles`] has anything to do at this time of the replicated clock.
+/// Returns whether [`SweepFiles`] has work to do at `now_ms` on the replicated clock.
 pub fn is_sweep_due<V: View + ?Sized>(view: &V, space: SpaceId, now_ms: u64) -> Result<bool, Fatal> {
     let read = Reader { view, space };
     Ok(dropped_room(&read)?.is_some() || !overdue(&read, now_ms, 1)?.is_empty())
@@ -68,7 +68,7 @@ fn remove<V: View>(context: &mut Context<'_, V>, unnamed: at::Unnamed) -> Result
     context.delete(place);
     context.delete(unnamed);
     let place = at::Usage { user: row.sender };
-    // The sender may be deleted.
+    // The sender may have been deleted.
     if let Some(mut usage) = context.read().row(place)? {
         usage.bytes = usage.bytes.saturating_sub(row.file.content.bytes);
         usage.files -= 1;

@@ -1,4 +1,4 @@
-//! A page of messages where it lies in the state: for whoever writes it out without copies of its rows.
+//! A page of messages that borrows from the state, so that callers can serialize it without copying rows.
 
 use std::ops::Range;
 
@@ -9,21 +9,21 @@ use crate::rejection::Fatal;
 use crate::rows::{FeedRow, MessageRowRef, Row};
 use crate::view::View;
 
-/// [`StoredPage::edited_since`] looks at no more: people who come and go, and reactions, mostly. Beyond it, it takes the
-/// messages for edited.
+/// The maximum number of feed events that [`StoredPage::edited_since`] scans. Most events are joins, leaves and
+/// reactions. At the limit, it assumes that a message was edited.
 const EVENTS_LOOKED_AT: usize = 32;
 
-/// Takes the page of history that was asked for. Whether the caller may read it was decided before.
+/// Receives a page of history. The caller's permission to read it has already been checked.
 pub trait PageSink {
     fn take(&mut self, page: &StoredPage<'_>) -> Result<(), Fatal>;
 
-    /// How many rows it reads for each message.
+    /// Returns how many rows the sink reads per message.
     fn rows_per_message(&self) -> u32 {
         1
     }
 }
 
-/// Copies of them all.
+/// Collects copies of the page's messages.
 impl PageSink for Vec<Message> {
     fn take(&mut self, page: &StoredPage<'_>) -> Result<(), Fatal> {
         self.reserve_exact(page.len());
@@ -31,17 +31,17 @@ impl PageSink for Vec<Message> {
     }
 }
 
-/// What a page says of its place in the room.
+/// A page's seq range, and whether the room has messages before and after it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PageEnds {
-    /// Both 0 when the page is empty.
+    /// The first seq of the page. This and `last_seq` are 0 if the page is empty.
     pub first_seq: Seq,
     pub last_seq: Seq,
     pub more_before: bool,
     pub more_after: bool,
 }
 
-/// Messages of one room in one state.
+/// A range of one room's messages, read from one version of the state.
 pub struct StoredPage<'a> {
     pub(crate) view: &'a dyn View,
     pub(crate) space: SpaceId,
@@ -49,16 +49,16 @@ pub struct StoredPage<'a> {
     pub(super) revision: Revision,
     pub(crate) room: RoomId,
     pub(super) room_name: &'a str,
-    /// Who reads it.
+    /// The user who reads the page.
     pub(super) reader: UserId,
-    /// From (included) and to (excluded): all of them are there.
+    /// The page's seqs are `start..stop`. All of these messages exist.
     pub(super) start: u64,
     pub(super) stop: u64,
     pub(super) ends: PageEnds,
 }
 
 impl<'a> StoredPage<'a> {
-    /// The state that the page is read from.
+    /// Returns the epoch and revision of the state that the page is read from.
     pub fn state(&self) -> (Epoch, Revision) {
         (self.epoch, self.revision)
     }
@@ -75,7 +75,7 @@ impl<'a> StoredPage<'a> {
         self.room_name
     }
 
-    /// The seqs of its messages.
+    /// Returns the seqs of the page's messages.
     pub fn seqs(&self) -> Range<u64> {
         self.start..self.stop
     }
@@ -92,9 +92,10 @@ impl<'a> StoredPage<'a> {
         self.start == self.stop
     }
 
-    /// Whether a message of the room may have been edited or redacted after that revision. Nothing else changes a
-    /// message once it is sent, and both leave an event in the room's feed, which is kept as long as the room is; so
-    /// when this says no, every message that was there at the revision is the same now.
+    /// Returns whether any message in the room may have been edited or redacted after `rev`.
+    ///
+    /// Only edits and redactions change a sent message. Both leave an event in the room's feed, which is kept as long
+    /// as the room exists. If this returns false, all messages that existed at `rev` are therefore unchanged.
     pub fn edited_since(&self, rev: Revision) -> Result<bool, Fatal> {
         if rev >= self.revision {
             return Ok(false);
@@ -114,13 +115,13 @@ impl<'a> StoredPage<'a> {
                 edited |= FeedRow::from_bytes(value)?.body.rewrites();
                 Ok(())
             })?;
-        // Behind so many events may be another.
+        // If the scan reached its limit, a later event may be an edit.
         Ok(edited || events == EVENTS_LOOKED_AT)
     }
 
-    /// Shows some of its messages, in order. One that is missing means that the state is damaged.
+    /// Calls `visit` for the messages in `seqs`, in order. A missing message is reported as corruption.
     pub fn visit(&self, seqs: Range<u64>, visit: &mut dyn FnMut(&MessageRef<'_>)) -> Result<(), Fatal> {
-        assert!(self.start <= seqs.start && seqs.end <= self.stop, "seqs of this page");
+        assert!(self.start <= seqs.start && seqs.end <= self.stop, "seqs must be in the page");
         let Range { start, end } = seqs;
         let wanted = usize::try_from(end.saturating_sub(start)).expect("a page is bounded");
         let mut found = 0;
@@ -130,14 +131,14 @@ impl<'a> StoredPage<'a> {
             Ok(())
         })?;
         if found < wanted {
-            let detail = format!("room {} lacks messages between {start} and {end}", self.room);
+            let detail = format!("room {} is missing messages between {start} and {end}", self.room);
             return Err(Fatal::Corrupt(detail));
         }
         Ok(())
     }
 }
 
-/// At most `limit` messages from a seq on, where they lie. They have no gap.
+/// Calls `visit` for up to `limit` messages starting at `from`, without copying them. A gap is reported as corruption.
 pub(crate) fn each(
     view: &dyn View,
     space: SpaceId,

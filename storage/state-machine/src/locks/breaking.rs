@@ -1,4 +1,4 @@
-//! Taking a lock from all who hold it. The lock remembers why, so that they can be told.
+//! Breaking a lock, which takes it from all its holders. The lock stores the reason, to report it to them.
 
 use bincode::{Decode, Encode};
 
@@ -15,15 +15,15 @@ use crate::{fields, names};
 
 pub const REASON_BYTES_MAX: usize = 256;
 
-/// Ends all holders; whoever's turn it is has the lock from this entry on. Nothing, if nobody holds it. For admins and
-/// services.
+/// Removes all holders of a lock. The next waiter gets it in the same entry. Does nothing if the lock is free. For
+/// admins and services.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct BreakLock {
     pub lock: String,
     pub reason: String,
 }
 
-/// The last time that a lock was broken.
+/// The details of the most recent break of a lock.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LockBroken {
     pub by: String,
@@ -32,15 +32,15 @@ pub struct LockBroken {
     pub at_ms: u64,
 }
 
-/// Part of a lock's row.
+/// The most recent break of a lock, as stored in the lock's row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Break {
     pub(super) shown: LockBroken,
-    /// The smallest and the largest of the tokens that it ended.
+    /// The smallest and largest token of the holders that the break removed.
     tokens: (FencingToken, FencingToken),
 }
 
-/// 1 to 256 bytes without control characters.
+/// Checks for 1 to 256 bytes without control characters.
 pub fn check_reason(reason: &str) -> Result<(), Rejection> {
     if reason.is_empty() {
         return Err(Rejection::new(Code::BadRequest, "reason must not be empty"));
@@ -87,7 +87,7 @@ impl Rules for BreakLock {
     }
 }
 
-/// Refuses a token that the last break has ended, and says why.
+/// Refuses a token that the most recent break invalidated. The refusal includes the reason for the break.
 pub(super) fn check_not_broken(row: &LockRow, token: FencingToken) -> Result<(), Stop> {
     match &row.broken.0 {
         Some(Break { shown, tokens }) if (tokens.0..=tokens.1).contains(&token) => Err(Refusal::LockBroken {

@@ -1,4 +1,4 @@
-//! Who holds a lock, and how it goes from one holder to the next.
+//! Tracks the holders of a lock, and passes the lock from one holder to the next.
 
 use super::{LockMode, SHARERS_MAX, sharing, waiting};
 use crate::apply::{Context, timers};
@@ -26,7 +26,7 @@ pub(super) fn must_lock<V: View>(context: &Context<'_, V>, lock: LockId) -> Resu
     Ok(context.read().must(at::Lock { lock })?)
 }
 
-/// Whoever holds the lock with this token, alone or with others, unless the time is over.
+/// Returns the exclusive or shared holder with this token, unless it has expired.
 pub(super) fn holder_with<V: View + ?Sized>(
     read: &Reader<'_, V>,
     id: LockId,
@@ -41,7 +41,7 @@ pub(super) fn holder_with<V: View + ?Sized>(
     Ok(holder.filter(|holder| holder.token == token && holder.expires_ms > now_ms))
 }
 
-/// All whose time is not over, in the order of their grants.
+/// Returns all holders that have not expired, in the order of their grants.
 pub(super) fn holders<V: View + ?Sized>(
     read: &Reader<'_, V>,
     id: LockId,
@@ -52,7 +52,7 @@ pub(super) fn holders<V: View + ?Sized>(
     Ok(all.filter(|holder| holder.expires_ms > now_ms).collect())
 }
 
-/// A lock that was never used, or is forgotten.
+/// Creates a lock that was never used or has been deleted.
 pub(super) fn create<V: View>(context: &mut Context<'_, V>, name: String) -> Result<(LockId, LockRow), Stop> {
     let timers = context.timers()?;
     if timers.locks >= LOCKS_MAX {
@@ -76,8 +76,7 @@ pub(super) fn create<V: View>(context: &mut Context<'_, V>, name: String) -> Res
     Ok((id, row))
 }
 
-/// Brings about what has happened by now: a holder whose time is over has lost the lock, and it is
-/// whoever's turn it is.
+/// Brings a lock up to date with the clock. Removes expired holders, and grants the lock to the next waiters.
 pub(super) fn settle<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
     let now_ms = context.now_ms();
     if row.holder.as_ref().is_some_and(|holder| holder.expires_ms <= now_ms) {
@@ -87,7 +86,7 @@ pub(super) fn settle<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mu
     serve(context, id, row)
 }
 
-/// A holder gives the lock back, or is given up.
+/// Removes a holder that has released the lock or was abandoned.
 pub(super) fn release<V: View>(
     context: &mut Context<'_, V>,
     id: LockId,
@@ -101,20 +100,20 @@ pub(super) fn release<V: View>(
     settle(context, id, row)
 }
 
-/// The exclusive holder has it no longer.
+/// Removes the exclusive holder and serves the waiters.
 pub(super) fn end<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
     row.holder = None;
     context.wake(Topic::Lock(id));
     serve(context, id, row)
 }
 
-/// Grants the lock to those at the head of the queue, as long as there is room for them.
+/// Grants the lock to the waiters at the head of the queue, for as long as the current holders allow it.
 pub(super) fn serve<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
     while row.waiters > 0 && row.holder.is_none() {
         let first = waiting::waiters(context, id, row, 1)?.pop();
-        let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("who waits for the lock {id} is missing")))?;
+        let (since, waiter) = first.ok_or_else(|| Fatal::Corrupt(format!("a waiter of lock {id} is missing")))?;
         row.served = since;
-        // Who was deleted meanwhile would hold it for a ttl, and nobody but root could give it back.
+        // Skip deleted users. They would hold the lock for a full ttl, and only an admin could release it.
         let lives = waiter.caller == UserId::ROOT || context.read().row(at::User { user: waiter.caller })?.is_some();
         if waiter.deadline_ms <= context.now_ms() || !lives {
             waiting::leave(context, id, row, since, &waiter)?;
@@ -144,7 +143,7 @@ pub(super) fn serve<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut
     Ok(())
 }
 
-/// Whether the present holders leave room for another one.
+/// Returns whether the current holders allow another holder in this mode.
 pub(super) fn has_room(row: &LockRow, mode: LockMode) -> bool {
     let sharers = row.sharers.0.count;
     row.holder.is_none()
@@ -154,7 +153,7 @@ pub(super) fn has_room(row: &LockRow, mode: LockMode) -> bool {
         }
 }
 
-/// Of the next grant. If the present revision has granted the lock already, the next one begins.
+/// Returns the token for the next grant. Starts a new revision if the current one has already granted this lock.
 pub(super) fn next_token<V: View>(context: &mut Context<'_, V>, id: LockId, row: &LockRow) -> FencingToken {
     if token(context) == row.last_token {
         context.touch(Touched::Lock { lock: id });
@@ -165,7 +164,7 @@ pub(super) fn next_token<V: View>(context: &mut Context<'_, V>, id: LockId, row:
 
 fn token<V: View>(context: &Context<'_, V>) -> FencingToken {
     let rev = match is_planted(Bug::TokenResetOnRestart) {
-        // Grows with the time and, within a millisecond, with the revision.
+        // This value grows with the time, and within a millisecond with the revision.
         true => Revision((context.wall_ms << 20) + (context.rev.0 & 0xf_ffff)),
         false => context.rev,
     };
@@ -181,7 +180,7 @@ pub(super) fn grant<V: View>(
 ) -> Result<(), Stop> {
     assert!(
         holder.token > row.last_token || is_planted(Bug::TokenResetOnRestart),
-        "tokens only grow"
+        "fencing tokens must increase"
     );
     row.last_token = holder.token;
     match mode {
@@ -191,12 +190,12 @@ pub(super) fn grant<V: View>(
     Ok(())
 }
 
-/// Writes the lock, and its place in the queue of expiry if that has changed.
+/// Writes the lock's row, and moves its entry in the expiry queue if the time has changed.
 pub(super) fn save<V: View>(context: &mut Context<'_, V>, id: LockId, mut row: LockRow) -> Result<(), Stop> {
     let before: Option<LockRow> = context.read().row(at::Lock { lock: id })?;
     let timer_ms = match &row.holder {
         Some(holder) => holder.expires_ms,
-        // Also with sharers: their own time ends long before, and moves this one.
+        // This also covers shared locks. Their holders expire much earlier, and each expiry moves this timer.
         None => context.now_ms().saturating_add(LOCK_KEPT_MS),
     };
     if before.as_ref().is_none_or(|before| before.timer_ms != timer_ms) {

@@ -1,5 +1,5 @@
-//! Locks that many hold at once. Each sharer has a row, a token and a place in the queue of expiry of its own, so a renewal
-//! costs the same however many there are.
+//! Shared locks. Each shared holder (sharer) has its own row, token and entry in the expiry queue, so the cost of a
+//! renewal does not depend on the number of sharers.
 
 use bincode::{Decode, Encode};
 
@@ -14,9 +14,10 @@ use crate::rows::{Decided, HolderRow, LockRow, Row};
 use crate::version::BUS;
 use crate::view::View;
 
-/// Of one lock. Whoever comes at the bound waits, as for a lock that is held. One command may have to walk over all of them.
+/// The maximum number of sharers of one lock. At the limit, further requests wait as for a held lock. One command may
+/// have to scan all sharers.
 pub const SHARERS_MAX: u32 = 1000;
-/// So many of them are shown; their number always is.
+/// The maximum number of sharers that a query lists. The total count is always reported.
 pub const SHARERS_SHOWN_MAX: usize = 100;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +26,7 @@ pub enum LockMode {
     Shared,
 }
 
-/// Takes the lock together with others who share it, unless somebody holds it alone or waits for it.
+/// Acquires a lock in shared mode. The request has to wait if the lock has an exclusive holder or other waiters.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ShareLock {
     pub asked: AcquireLock,
@@ -56,12 +57,12 @@ impl Again for ShareLock {
     }
 }
 
-/// Part of a lock's row.
+/// A summary of a lock's sharers, stored in the lock's row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct Sharers {
-    /// With those whose time is over and who are not swept yet.
+    /// The number of sharers, including expired ones that have not been swept yet.
     pub(crate) count: u32,
-    /// No sharer has a smaller token: a search begins behind those who are gone.
+    /// A lower bound for the sharers' tokens. Scans start here to skip the tombstones of former sharers.
     from: FencingToken,
 }
 
@@ -75,7 +76,7 @@ pub(crate) struct SharerSinceRow {
     token: FencingToken,
 }
 
-/// The time of a sharer is over. It may have gone with another one in the same sweep.
+/// Removes an expired sharer. The same sweep may already have removed it together with another sharer.
 pub(crate) fn expire_sharer<V: View>(
     context: &mut Context<'_, V>,
     id: LockId,
@@ -98,7 +99,7 @@ pub(super) fn with_token<V: View + ?Sized>(
     Ok(read.row(at::Sharer { lock, token })?.map(|row| row.holder))
 }
 
-/// The sharer who asked with this change.
+/// Returns the sharer whose request was made in revision `since`.
 pub(super) fn asked_with<V: View + ?Sized>(
     read: &Reader<'_, V>,
     lock: LockId,
@@ -110,7 +111,7 @@ pub(super) fn asked_with<V: View + ?Sized>(
     }
 }
 
-/// In the order of their grants, at most `limit` of them.
+/// Returns up to `limit` sharers, in the order of their grants.
 pub(super) fn first<V: View + ?Sized>(
     read: &Reader<'_, V>,
     lock: LockId,
@@ -151,7 +152,7 @@ pub(super) fn add<V: View>(
     put(context, lock, sharer)
 }
 
-/// Gives a sharer another end of its time.
+/// Stores a sharer's new expiry time.
 pub(super) fn renew<V: View>(
     context: &mut Context<'_, V>,
     lock: LockId,
@@ -162,7 +163,7 @@ pub(super) fn renew<V: View>(
     put(context, lock, sharer)
 }
 
-/// Writes down who has asked again under the sharer's key.
+/// Rewrites a sharer's row after its request was repeated with the same idempotency key.
 pub(super) fn put_again<V: View>(now: &mut Replay<'_, V>, lock: LockId, holder: HolderRow) {
     let token = holder.token;
     let key = at::Sharer { lock, token }.encode(now.space);
@@ -178,8 +179,8 @@ pub(super) fn remove<V: View>(context: &mut Context<'_, V>, lock: LockId, row: &
     context.wake(Topic::Lock(lock));
 }
 
-/// Removes as many of those whose time is over as it takes to know whether any sharer is left, and whether there is room
-/// for another one. The sweep removes the others.
+/// Removes just enough expired sharers to know whether any sharer is left, and whether another one fits. The sweep
+/// removes the rest.
 pub(super) fn remove_expired<V: View>(context: &mut Context<'_, V>, id: LockId, row: &mut LockRow) -> Result<(), Stop> {
     let now_ms = context.now_ms();
     if row.sharers.0.count == SHARERS_MAX {

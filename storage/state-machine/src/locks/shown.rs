@@ -1,4 +1,5 @@
-//! Who holds locks and who waits. A holder whose time is over at the state's clock is none, swept or not.
+//! Queries about a lock's holders and waiters. A holder that has expired by the state's clock is omitted, even before
+//! it is swept.
 
 use super::{LockBroken, LockMode, SHARERS_SHOWN_MAX, sharing};
 use crate::entity::{Lock, LockHolder, LockWait, LockWaiter};
@@ -13,20 +14,20 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{HolderRow, LockNameRow, LockRow, Row, SystemRow};
 use crate::view::View;
 
-/// A lock with what [`Lock`] does not say: who shares it, and who broke it.
+/// A [`Lock`] with its sharers and its most recent break.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FullLock {
     pub lock: Lock,
-    /// In the order of their grants; at most [`SHARERS_SHOWN_MAX`] of them.
+    /// The sharers in the order of their grants, at most [`SHARERS_SHOWN_MAX`] of them.
     pub sharers: Vec<LockHolder>,
-    /// How many share it, shown or not.
+    /// The total number of sharers, including those not listed.
     pub sharer_count: u32,
-    /// One for each waiter in the lock's queue.
+    /// The requested mode of each waiter in `lock.queue`.
     pub modes: Vec<LockMode>,
     pub broken: Option<LockBroken>,
 }
 
-/// Watch [`crate::Topic::lock`] to wait for a change.
+/// Reads a lock with its sharers. Watch [`crate::Topic::lock`] to wait for a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetFullLock {
     pub lock: String,
@@ -48,7 +49,7 @@ impl Ask for GetFullLock {
     }
 }
 
-/// By name.
+/// Lists locks with their sharers, ordered by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListFullLocks {
     pub after: Option<String>,
@@ -58,7 +59,7 @@ pub struct ListFullLocks {
 impl Ask for ListFullLocks {
     type Answer = Listed<FullLock>;
 
-    /// Each comes with all who share it and wait for it.
+    /// The query reads the sharers and waiters of every listed lock.
     fn may_take_long(&self) -> bool {
         true
     }
@@ -93,7 +94,7 @@ impl Ask for GetLock {
     }
 }
 
-/// By name.
+/// Lists locks, ordered by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListLocks {
     pub after: Option<String>,
@@ -103,7 +104,7 @@ pub struct ListLocks {
 impl Ask for ListLocks {
     type Answer = Listed<Lock>;
 
-    /// Each comes with all who wait for it.
+    /// The query reads the waiters of every listed lock.
     fn may_take_long(&self) -> bool {
         true
     }
@@ -119,7 +120,7 @@ impl Ask for ListLocks {
     }
 }
 
-/// What became of a wait. For the node itself: it asks as root.
+/// Reads the status of a wait for a lock. The node runs this query itself, as root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetWait {
     pub lock: LockId,
@@ -158,7 +159,7 @@ impl Ask for GetWait {
     }
 }
 
-/// The nodes at which somebody waits for a lock. Costs a search for each.
+/// Returns the nodes that have lock waiters. Costs one seek per node.
 pub fn homes<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<Vec<u64>, Fatal> {
     let mut homes = Vec::new();
     let mut from = Group::of::<at::HomeWaiter>(0u64).range(space).start;
@@ -183,7 +184,7 @@ fn page(State { read, system, .. }: &State<'_>, after: Option<&str>, limit: u32)
     let lock = |_: &[u8], value: &[u8]| {
         let LockNameRow { lock } = LockNameRow::from_bytes(value)?;
         let mut lock = shown(read, system, lock)?;
-        // With their data, a page could have 200 MB.
+        // Omit the sharers' data, which could make a page as large as 200 MB.
         lock.sharers.iter_mut().for_each(|sharer| sharer.data = None);
         Ok(Some(lock))
     };
@@ -203,7 +204,7 @@ fn shown<V: View + ?Sized>(read: &Reader<'_, V>, system: &SystemRow, id: LockId)
         })
     };
     let first = sharing::first(read, id, &row, SHARERS_SHOWN_MAX)?;
-    // Of those that are not shown, the count follows an expiry with the sweep.
+    // Sharers that are not listed are counted until they are swept, even if they have expired.
     let not_shown = row.sharers.0.count - first.len() as u32;
     let sharers: Vec<LockHolder> = first.into_iter().filter_map(live).collect();
     let modes = queue.iter().map(|(_, waiter)| waiter.mode()).collect();
