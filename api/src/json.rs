@@ -1,8 +1,8 @@
-//! JSON bodies, read strictly: an object where the contract says object, known fields only, no
-//! field twice, and no null where a field should rather be absent.
+//! Strict parsing of JSON bodies. It rejects arrays in place of objects, unknown and duplicate fields, and null where a
+//! field should be omitted.
 //!
-//! Nothing that a caller sends or stores becomes a tree, which can take a hundred times the memory of its text. Start at
-//! `bodies` for requests, and at `writer` for answers.
+//! JSON that callers send or store is never parsed into a tree, which can take a hundred times the memory of the text.
+//! Start at `bodies` for requests and at `writer` for responses.
 
 pub(crate) mod bodies;
 mod error;
@@ -34,9 +34,10 @@ pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
     object(text).map_err(|error| Problem::bad_request(cut(format_args!("failed to read the JSON body: {error}"))))
 }
 
-/// The same of a text, which may go on being borrowed from. The error repeats no value.
+/// Parses `text` as one JSON object, which may borrow from it. The error never quotes a value from the text.
 pub(crate) fn object<'de, T: Deserialize<'de>>(text: &'de str) -> Result<T, String> {
-    // Tracking the path allocates for each key. A large text is not worth reading twice to save that.
+    // Tracking the path of an error allocates for each key, so small texts are first parsed without it. For a large
+    // text, that saving is not worth the risk of parsing twice.
     if text.len() <= LARGE_BYTES
         && let Ok(OnlyObject(value)) = serde_json::from_str(text)
     {
@@ -49,8 +50,8 @@ pub(crate) fn object<'de, T: Deserialize<'de>>(text: &'de str) -> Result<T, Stri
     Ok(value)
 }
 
-/// A struct from an object only: serde's derived structs would also be read from an array, field
-/// by field in the order of their declaration.
+/// A struct that is deserialized only from a JSON object. Serde's derived structs would also accept an array of the
+/// fields in declaration order.
 #[derive(Debug, Serialize)]
 pub(crate) struct OnlyObject<T>(pub(crate) T);
 
@@ -74,7 +75,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for OnlyObject<T> {
     }
 }
 
-/// A merge patch (RFC 7396) of a user: absent keeps, null removes.
+/// A merge patch (RFC 7396) for a user. Omitted fields are unchanged, and null removes a value.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-merge-patch" = true))]
@@ -101,7 +102,7 @@ pub(crate) struct UserPatch {
     pub(crate) avatar: Option<Option<String>>,
 }
 
-/// A merge patch of a room.
+/// A merge patch (RFC 7396) for a room.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 #[schemars(extend("x-merge-patch" = true))]
@@ -118,21 +119,21 @@ pub(crate) struct RoomPatch {
     pub(crate) retention: Option<Option<RetentionPatch>>,
 }
 
-/// What is absent stays.
+/// A change to a room's retention. Omitted fields are unchanged.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct RetentionPatch {
-    /// At least an hour.
+    /// The age after which messages are deleted. At least one hour.
     #[serde(deserialize_with = "nullable")]
     #[schemars(range(min = 3_600_000))]
     pub(crate) age_ms: Option<Option<u64>>,
-    /// The newest.
+    /// The number of newest messages to keep.
     #[serde(deserialize_with = "nullable")]
     #[schemars(range(min = 1))]
     pub(crate) messages: Option<Option<u64>>,
 }
 
-/// Tells null (`Some(None)`) from absent (`None`, by `default`).
+/// Distinguishes null (`Some(None)`) from an absent field (`None`, through `default`).
 fn nullable<'de, D, T>(deserializer: D) -> Result<Option<Option<T>>, D::Error>
 where
     D: Deserializer<'de>,
@@ -141,12 +142,12 @@ where
     Option::deserialize(deserializer).map(Some)
 }
 
-/// Absent is none (by `default`), null is an error.
+/// Deserializes an optional field and rejects null. An absent field is `None`, through `default`.
 pub(crate) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)
 }
 
-/// What the command carries for one field of a merge patch.
+/// Converts one field of a merge patch to the form that commands use.
 pub(crate) fn patch<T>(field: Option<Option<T>>) -> Patch<T> {
     match field {
         None => Patch::Keep,

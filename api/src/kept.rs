@@ -1,10 +1,15 @@
-//! Messages as they were written out lately: who reads a page that others have just read gets their bytes.
+//! The message cache. It holds recently encoded messages, so that readers of the same page share the encoding work.
 //!
-//! Nothing here decides who may read: a page comes here from the state that has admitted the caller, and that state
-//! says which of the room's messages are on it. What is kept of a room was true at a revision of the store. A state of
-//! that revision takes it as it is; a later one first says whether any message of the room was edited or redacted since
-//! ([`StoredPage::edited_since`]), and if so all that is kept of the room is void; an earlier one takes nothing. So a
-//! node needs no word of changes, and whether it leads, follows or was just given another state makes no difference.
+//! The cache does no access control. A page comes from a state that has already authorized the caller and selected the
+//! messages. A room's cached messages are valid at one revision of the store:
+//!
+//! - A state at that revision uses them as they are.
+//! - A later state first checks whether any message in the room has been edited or redacted since
+//!   ([`StoredPage::edited_since`]). If so, all cached messages of the room are invalid.
+//! - An earlier state does not use them.
+//!
+//! So the cache needs no change notifications, and it works the same on a leader, on a follower and after a snapshot is
+//! installed.
 
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard};
@@ -17,31 +22,33 @@ use quorate_state_machine::{Epoch, Fatal, Revision, RoomId, StoredPage};
 use crate::message;
 use crate::metrics::Metrics;
 
-/// Of all rooms together, with what it takes to find them again: some 30,000 messages of a line or two. Beyond it
-/// those go that were not asked for again.
+/// The size limit of the cache for all rooms, including overhead: about 30,000 short messages. When the cache is full,
+/// messages that have not been read again are evicted.
 const KEPT_BYTES_MAX: usize = 16 << 20;
-/// Rooms are divided among so many, so that readers of different rooms seldom wait for each other.
+/// The number of shards. Rooms are spread over them, so that readers of different rooms rarely wait for each other.
 const SHARDS: usize = 8;
-/// What each shard keeps of messages, and of what holds for their rooms.
+/// The size limit of a shard, which is divided between messages and per-room entries.
 const SHARD_BYTES_MAX: usize = KEPT_BYTES_MAX / SHARDS;
 const ROOMS_BYTES_MAX: usize = SHARD_BYTES_MAX / 16;
 const MESSAGES_BYTES_MAX: usize = SHARD_BYTES_MAX - ROOMS_BYTES_MAX;
-/// Whoever reads larger pages goes through a room once, and would only drive out what others come back for.
+/// Larger pages bypass the cache. Their readers scan a room once and would only evict messages that others read
+/// repeatedly.
 const PAGE_MESSAGES_MAX: usize = 100;
-/// What is copied into one page. The rest is read from the state, which takes a large page off the worker threads.
+/// The maximum number of bytes copied from the cache into one page. The rest is read from the state, so that a large
+/// page is detected and moved off the worker threads.
 const COPIED_BYTES_MAX: usize = 256 << 10;
-/// Of a message or a room beside its bytes: its place in the map, and in the allocator.
+/// The estimated map and allocator overhead of each cached message or room.
 const OVERHEAD_BYTES: usize = 128;
-/// Of a message of a line or two.
+/// The typical size of a short message.
 const MESSAGE_BYTES_EXPECTED: usize = 512;
 
 const _: () = assert!(
     MESSAGES_BYTES_MAX / 2 > PAGE_MESSAGES_MAX * (OVERHEAD_BYTES + 1024),
-    "a usual page fits"
+    "a typical page must fit in a shard"
 );
 
 pub(crate) struct KeptMessages {
-    /// Held while one page is copied out or in, never while the state is asked.
+    /// Each lock is held while one page is copied in or out, and never while the state is read.
     shards: [Mutex<Shard>; SHARDS],
     written: IntCounter,
     reused: IntCounter,
@@ -51,9 +58,9 @@ pub(crate) struct KeptMessages {
 struct Shard {
     rooms: Cache<RoomId, Standing, Weigh>,
     messages: Cache<(RoomId, u64), Kept, Weigh>,
-    /// Numbers given to a [`Standing`] so far.
+    /// The last generation number assigned to a [`Standing`].
     numbers: u64,
-    /// As the metrics have it.
+    /// The size of this shard as last reported to the metrics.
     bytes_shown: u64,
 }
 
@@ -72,13 +79,13 @@ impl Default for Shard {
     }
 }
 
-/// What holds for all that is kept of a room under this number.
+/// The validity of a room's cached messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Standing {
     epoch: Epoch,
-    /// Up to here no message of the room was edited since the first was kept.
+    /// The revision up to which no message in the room has been edited since this generation began.
     revision: Revision,
-    /// Messages of other numbers are void. Never given again.
+    /// The generation number. Cached messages with another number are invalid. Numbers are never reused.
     number: u64,
 }
 
@@ -131,14 +138,15 @@ impl KeptMessages {
         Ok(())
     }
 
-    /// The number under which this page's state may take and keep messages of the room, if it may.
+    /// Returns the generation number under which this page may read and fill the cache, or `None` if it must bypass the
+    /// cache.
     fn standing(&self, page: &StoredPage<'_>) -> Result<Option<u64>, Fatal> {
         let (room, (epoch, revision)) = (page.room(), page.state());
         let known = self.shard(room).standing(room, epoch);
         let is_edited = match known {
             Some(known) if known.revision == revision => return Ok(Some(known.number)),
-            // A reader who has waited since, or a state that was installed before: it cannot tell what became of
-            // its messages.
+            // The page's state is older than the cache, because the reader was delayed or the state has been replaced.
+            // Its messages may differ from the cached ones.
             Some(known) if known.revision > revision => return Ok(None),
             Some(known) => page.edited_since(known.revision)?,
             None => true,
@@ -146,13 +154,13 @@ impl KeptMessages {
         let mut shard = self.shard(room);
         let now = shard.standing(room, epoch);
         let number = match (known, now) {
-            // Others have looked meanwhile, in this state or another one, and found no edit either.
+            // The generation is unchanged, so other readers have not found an edit in the meantime either.
             (Some(known), Some(now)) if !is_edited && known.number == now.number => now.number,
             _ if is_edited && known == now => {
                 shard.numbers += 1;
                 shard.numbers
             }
-            // What others have kept meanwhile may be of a later state.
+            // Another reader has changed the entry in the meantime, possibly from a later state.
             _ => return Ok(None),
         };
         let revision = now.map_or(revision, |now| now.revision.max(revision));
@@ -165,7 +173,7 @@ impl KeptMessages {
         Ok(Some(number))
     }
 
-    /// Writes the page's first messages, as far as they are kept, and says which comes next.
+    /// Copies the page's leading messages from the cache. Returns the seq of the first message that was not copied.
     fn copy(&self, page: &StoredPage<'_>, number: u64, out: &mut Vec<u8>) -> u64 {
         let shard = self.shard(page.room());
         let Range { start, end } = page.seqs();
@@ -184,7 +192,7 @@ impl KeptMessages {
         end
     }
 
-    /// Keeps messages from `seq` on, which lie in these parts of `out`.
+    /// Caches the messages from `seq` on. `spans` are their byte ranges in `out`.
     fn keep(&self, room: RoomId, number: u64, seq: u64, out: &[u8], spans: &[Range<usize>]) {
         let mut shard = self.shard(room);
         for (seq, span) in (seq..).zip(spans) {
@@ -193,7 +201,7 @@ impl KeptMessages {
         }
         let (bytes, shown) = (shard.messages.weight() + shard.rooms.weight(), shard.bytes_shown);
         shard.bytes_shown = bytes;
-        let signed = |bytes: u64| i64::try_from(bytes).expect("the bound is far below");
+        let signed = |bytes: u64| i64::try_from(bytes).expect("the cache size fits in an i64");
         self.bytes.add(signed(bytes) - signed(shown));
     }
 

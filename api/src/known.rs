@@ -1,4 +1,4 @@
-//! Who is somebody: for requests that ask nothing which would find it out.
+//! Identifies the caller outside of commands and queries, for authentication and for per-caller limits.
 
 use std::time::Instant;
 
@@ -14,9 +14,10 @@ use crate::replica::{Level, ReadOptions, ReplicaError};
 use crate::request::Call;
 
 impl Call {
-    /// The 401 for what does not go through the log or a query of the state, where it would be found. What this
-    /// node knows is enough to let somebody in, so that it works without a quorum; whom it does not know, it
-    /// asks the others about, because he may have signed in at one of them a moment ago.
+    /// Fails with 401 if the caller is unknown. For requests that run no command or query, which would check this.
+    ///
+    /// A caller that this node knows is accepted without a quorum. An unknown caller is checked again with a
+    /// linearizable read, because they may have just signed in on another node.
     pub(crate) async fn check_known(&self, caller: &Caller, deadline: std::time::Instant) -> Result<(), Problem> {
         if *caller == Caller::Root || self.is_known(caller, Level::Present, deadline).await? {
             return Ok(());
@@ -46,9 +47,10 @@ impl Call {
     }
 }
 
-/// The bucket of this request; none for root, who is not limited. A user has one, however he is called and
-/// however many sessions he has. Who he is, this node's own state says: whoever was made or signed in
-/// elsewhere a moment ago may still be nobody here, for that moment.
+/// Returns the rate limit bucket of a request, or `None` for root, which is not limited.
+///
+/// Each user has one bucket, regardless of renames and of the number of sessions. The user is looked up in this node's
+/// state, so a user who has just been created or signed in on another node may briefly count as unauthenticated.
 pub(crate) async fn rate_key(app: &App, headers: &HeaderMap) -> Option<RateKey> {
     let user = match app.accounts.caller(headers) {
         Ok(Ok(Caller::Root)) => return None,
@@ -58,8 +60,10 @@ pub(crate) async fn rate_key(app: &App, headers: &HeaderMap) -> Option<RateKey> 
     Some(user.map_or(RateKey::Nobody, |user| RateKey::User(user.id)))
 }
 
-/// The same for the share of a node's places. Services and admins have none either, because they act for many users. Nor
-/// has anybody where accounts are not enforced, because there anybody can be root.
+/// Returns the key for the caller's share of the concurrency limits, or `None` if the caller has no such limit.
+///
+/// Root, services and admins are exempt, because they act for many users. If accounts are not enforced, everyone is
+/// exempt, because anyone can act as root.
 pub(crate) async fn limited_caller(app: &App, headers: &HeaderMap) -> Option<RateKey> {
     match app.accounts.enforced {
         true => ordinary_caller(app, headers).await,
@@ -67,7 +71,7 @@ pub(crate) async fn limited_caller(app: &App, headers: &HeaderMap) -> Option<Rat
     }
 }
 
-/// None for root, services and admins.
+/// Returns the caller's key, or `None` for root, services and admins.
 pub(crate) async fn ordinary_caller(app: &App, headers: &HeaderMap) -> Option<RateKey> {
     let user = match app.accounts.caller(headers) {
         Ok(Ok(Caller::Root)) => return None,
@@ -80,7 +84,8 @@ pub(crate) async fn ordinary_caller(app: &App, headers: &HeaderMap) -> Option<Ra
     }
 }
 
-/// An empty share for a body or an answer of this size. Only a large one needs to know the caller.
+/// Returns an empty share of the memory budget for a request or response body of this size. The caller is looked up
+/// only if the body is large.
 pub(crate) async fn share_for(app: &App, headers: &HeaderMap, bytes: usize) -> Share {
     match bytes > LARGE_BYTES {
         true => Share::large(rate_key(app, headers).await),

@@ -1,14 +1,16 @@
-//! HTTP for Quorate: routes, limits, errors and streams, as docs/API.md promises them.
+//! Quorate's HTTP API: routes, limits, errors and streams, as specified in docs/API.md.
 //!
-//! This crate knows neither openraft nor RocksDB, and decides nothing about chat: who may do what
-//! is decided by `quorate-state-machine` when an entry is applied, and everything goes there through
-//! [`replica::Replica`]. What is decided here is whether a request is well-formed, whether there is
-//! room for it, and how an answer is written.
+//! This crate depends on neither openraft nor RocksDB and contains no chat rules. `quorate-state-machine` checks
+//! permissions when it applies an entry, and is reached only through [`replica::Replica`]. This crate decides whether a
+//! request is well-formed, whether the node has capacity for it, and how the response is encoded.
 //!
-//! Start reading at `routes` (which path leads where) and `operation` (what a route promises, from
-//! which `openapi` makes `/openapi.json` and `/docs`), then `front` (what happens around every
-//! request: request id, bounds, body, headers, log line), `request` (how headers, path and query
-//! become values) and [`server`] (the sockets).
+//! Read the modules in this order:
+//!
+//! - `routes` maps paths to handlers.
+//! - `operation` declares each route's contract, from which `openapi` generates `/openapi.json` and `/docs`.
+//! - `front` is the middleware around every request: request id, limits, body, headers and log line.
+//! - `request` parses the headers, path and query.
+//! - [`server`] handles the sockets.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -89,7 +91,8 @@ pub use routes::router;
 pub use server::{serve, serve_tls};
 pub use token::{ROOT_TOKEN_CHARS_MIN, RootToken};
 
-/// Without this crate's feature there are no planted bugs anywhere below it: only then this is a constant.
+/// Without this crate's `testing` feature, no dependency may have planted bugs. `is_planted` is `const` only in that
+/// case, so this would otherwise fail to compile.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

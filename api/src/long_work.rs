@@ -1,5 +1,5 @@
-//! Keeps the work for large requests off the runtime's worker threads. Raft's heartbeats need those, and a node with two
-//! cores has only one.
+//! Keeps the work for large requests off the runtime's worker threads. Raft's heartbeats need those threads, and a node
+//! with two cores has only one.
 
 use std::num::NonZero;
 use std::pin::{Pin, pin};
@@ -16,33 +16,36 @@ use crate::caller_turns::{CallerTurns, Turn};
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 
-/// Longer bodies are huge. No single message or value is that long without escapes.
+/// The size above which a body counts as huge. No single message or value is this long unless it contains escapes.
 pub(crate) const HUGE_BYTES: usize = 256 << 10;
-/// Large reads of one caller that wait for a turn: as many as an HTTP/2 connection has. Each keeps a place among the reads.
+/// The maximum number of one caller's large reads that may wait for a permit. It equals the number of streams of an
+/// HTTP/2 connection. Each waiting read still occupies a read slot.
 const READS_OF_CALLER_MAX: usize = 256;
-/// Small steps of streams that are behind, between two looks of the runtime at its sockets and timers.
+/// The number of small catch-up steps that streams may take between two polls of the runtime's sockets and timers.
 const PACED_MAX: usize = 2;
 
-/// Bounds how many large bodies are parsed and large answers are made at once, and with that the processors and the memory
-/// that this takes. Others wait in order, as many as the budget of bodies and the places admit.
+/// Limits how many large bodies are parsed and large responses are built at once, and thereby their CPU and memory use.
+/// Other requests wait in order. The body budget and the concurrency limits bound how many can wait.
 pub(crate) struct Turns {
-    /// One for each core.
+    /// Permits for large bodies, one per core.
     large: Semaphore,
-    /// One for two cores. They are separate, so that one long message does not wait behind huge bodies.
+    /// Permits for huge bodies, one per two cores. They are separate so that a long message does not wait behind huge
+    /// bodies.
     huge: Semaphore,
-    /// For large answers to requests. One for each core, and at least two, so that one caller never has all.
+    /// Permits for large responses. One per core, and at least two, so that one caller never holds them all.
     reads: CallerTurns,
-    /// For streams that catch up. One for two cores.
+    /// Permits for streams that are catching up, one per two cores.
     backlogs: CallerTurns,
-    /// For large events that are written once for all readers of a room. They do not wait behind backlogs. One for two cores.
+    /// Permits for large events that are encoded once for all readers of a room, one per two cores. They are separate
+    /// so that these events do not wait behind backlogs.
     tails: Semaphore,
     paced: Arc<Semaphore>,
 }
 
-/// Whether a request's handler runs aside. A large body or a large read makes it so.
+/// Whether a request's handler runs on a blocking thread. It does for a large body or a large read.
 pub(crate) struct Long {
     is_long: AtomicBool,
-    /// Of a large read, until the handler goes on. Held to exchange it, never across an await.
+    /// The permit of a large read, stored until the handler is next polled. The lock is never held across an await.
     turn: Mutex<Option<Turn>>,
 }
 
@@ -54,7 +57,8 @@ impl Long {
         }
     }
 
-    /// The handler goes on aside. It holds the turn until it next waits, by when it has written its JSON.
+    /// Moves the handler to a blocking thread. The handler holds the permit until it next waits, by which time it has
+    /// encoded its JSON.
     pub(crate) async fn go_on_aside(&self, turn: Turn) {
         self.exchange(Some(turn));
         self.is_long.store(true, Ordering::Relaxed);
@@ -80,14 +84,15 @@ impl Turns {
         }
     }
 
-    /// For a large read. 429 at the deadline, or if too many of one ordinary user wait.
+    /// Waits for a permit for a large read. Fails with 429 at the deadline, or if an ordinary user has too many reads
+    /// waiting.
     pub(crate) async fn of_read(
         &self,
         caller: &Option<RateKey>,
         acts_for_many: bool,
         deadline: Instant,
     ) -> Result<Turn, Problem> {
-        let refusal = || Problem::new(Kind::Overloaded, "too many large reads wait on this node");
+        let refusal = || Problem::new(Kind::Overloaded, "too many large reads are waiting on this node");
         if !acts_for_many && self.reads.queued(caller) >= READS_OF_CALLER_MAX {
             return Err(refusal());
         }
@@ -96,8 +101,8 @@ impl Turns {
         turn.map_err(|_| refusal())
     }
 
-    /// For one step of a stream that catches up. It comes with room in the budget of answers, however long that takes. A
-    /// caller that does not read waits in its own queue, and keeps no turn from others.
+    /// Waits for a permit for one catch-up step of a stream, and for space in the response budget. There is no time
+    /// limit. A caller that does not read its streams waits in its own queue and holds no permit that others need.
     pub(crate) async fn of_backlog(&self, caller: &Option<RateKey>, answers: &Budget) -> Turn {
         let head = self.backlogs.head(caller).await;
         answers.room_for(caller).await;
@@ -106,39 +111,42 @@ impl Turns {
         turn
     }
 
-    /// Comes before a small step of a stream that is behind. Thousands of them can be due at once, and the other tasks must
-    /// run between them. It waits in a task, so that a caller that is not polled keeps nobody waiting.
+    /// Waits before a small catch-up step of a stream. Thousands of steps can be due at once, and other tasks must run
+    /// between them. The wait happens in a spawned task, so that a caller that is not being polled does not block the
+    /// others.
     pub(crate) async fn pace(&self) {
         let paced = Arc::clone(&self.paced);
         let waiting = tokio::spawn(async move {
             let _permit = paced.acquire().await;
             tokio::task::yield_now().await;
         });
-        // It fails only when the runtime ends.
+        // This fails only when the runtime shuts down.
         let _ = AbortOnDropHandle::new(waiting).await;
     }
 
     pub(crate) async fn of_tail(&self) -> SemaphorePermit<'_> {
-        self.tails.acquire().await.expect("it is never closed")
+        self.tails.acquire().await.expect("the semaphore is never closed")
     }
 
-    /// A small body needs none. 429 after half of the request's time.
+    /// Waits for a permit to parse a body. A small body needs none. Fails with 429 after half of the request's
+    /// time-out.
     pub(crate) async fn take(&self, bytes: usize, timeout: Duration) -> Result<Option<SemaphorePermit<'_>>, Problem> {
         if bytes <= LARGE_BYTES {
             return Ok(None);
         }
         let turns = if bytes > HUGE_BYTES { &self.huge } else { &self.large };
         match tokio::time::timeout(timeout / 2, turns.acquire()).await {
-            Ok(turn) => Ok(Some(turn.expect("it is never closed"))),
+            Ok(turn) => Ok(Some(turn.expect("the semaphore is never closed"))),
             Err(_) => Err(Problem::new(
                 Kind::Overloaded,
-                "too many large bodies wait on this node",
+                "too many large request bodies are waiting on this node",
             )),
         }
     }
 }
 
-/// Runs a handler, aside whenever `long` says so. It holds the turn until it first waits, by when it has parsed its body.
+/// Runs a handler, on a blocking thread whenever `long` is set. The handler holds the permit until it first waits, by
+/// which time it has parsed its body.
 pub(crate) async fn run<F: Future>(
     mut handling: Pin<&mut F>,
     long: &Long,
@@ -153,14 +161,16 @@ pub(crate) async fn run<F: Future>(
     .await
 }
 
-/// Runs all of the work aside.
+/// Runs every poll of `work` on a blocking thread.
 pub(crate) async fn aside<F: Future>(work: F) -> F::Output {
     run(pin!(work), &Long::new(true), None).await
 }
 
-/// Does long work while another thread takes over the runtime's other tasks. A runtime of one thread has no other.
+/// Runs `work`. If `is_long` is set, another thread takes over the runtime's other tasks in the meantime, unless the
+/// runtime is single-threaded.
 ///
-/// `quorate-storage` has the same function. The only crate that both may use is the state machine, which knows no runtime.
+/// `quorate-storage` has a copy of this function. The only crate that both can depend on is the state machine, which
+/// has no runtime.
 pub(crate) fn aside_if<R>(is_long: bool, work: impl FnOnce() -> R) -> R {
     let has_threads = |runtime: Handle| runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
     match is_long && Handle::try_current().is_ok_and(has_threads) {
@@ -175,7 +185,7 @@ mod tests {
 
     use super::*;
 
-    /// The handler blocks until another task has run. On the only worker thread it would wait in vain.
+    /// The handler blocks until another task has run. If it occupied the only worker thread, it would time out.
     #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
     async fn other_tasks_run_beside_long_work() {
         let handling = async {

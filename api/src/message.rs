@@ -1,6 +1,7 @@
-//! Messages as JSON, written from where they lie straight into an answer's buffer. Pages are what a node is asked
-//! for most, and a message of a page is asked for again and again: so nothing is copied on the way, and the names
-//! of the fields are not looked up. The bytes are those that serde makes of [`wire::Message`].
+//! Encodes stored messages as JSON directly into a response buffer.
+//!
+//! Pages of history are the most frequent request, so this code avoids intermediate copies and writes field names as
+//! literals. The output is identical to what serde produces for [`wire::Message`].
 
 use std::ops::Range;
 
@@ -13,12 +14,12 @@ use crate::json::{Object, is_json};
 use crate::kept::KeptMessages;
 use crate::time::Rfc3339;
 
-/// What a page's buffer grows by at most before there is anything to write: one of the longest messages grows again.
+/// The maximum space reserved in advance for a page. With very long messages, the buffer grows again as needed.
 const PAGE_BYTES_AHEAD_MAX: usize = 64 << 10;
-/// What a page says beside its messages fits, with a short one.
+/// The initial size of a page's buffer: enough for the page's own fields and one short message.
 const PAGE_BYTES_LEAST: usize = 512;
 
-/// The message as an object.
+/// Appends the message to `out` as a JSON object.
 pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     let MessageRef {
         room,
@@ -91,7 +92,7 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
         out.extend_from_slice(b",\"redacted_at\":");
         time(out, redacted_at_ms);
     }
-    // Checked before they were stored, but text that is no object must not spoil the whole page.
+    // Attributes were validated before they were stored, but corrupt ones must not break the whole page.
     if let Some(attributes) = attributes.filter(|text| text.starts_with('{') && is_json(text)) {
         out.extend_from_slice(b",\"attributes\":");
         out.extend_from_slice(attributes.as_bytes());
@@ -99,14 +100,15 @@ pub(crate) fn write(out: &mut Vec<u8>, message: &MessageRef<'_>) {
     out.push(b'}');
 }
 
-/// The same as a part of another answer.
+/// Encodes the message as an object that can be embedded in another response.
 pub(crate) fn message(message: Message) -> Object {
     let mut out = Vec::new();
     write(&mut out, &message.borrowed());
     Object::reopen(out)
 }
 
-/// The page's messages from a seq on, with commas before all but the page's first. Says where each of them lies.
+/// Writes the page's messages from `seq` on, with a comma before each except the page's first. Returns the byte range
+/// of each message in `out`.
 pub(crate) fn write_from(page: &StoredPage<'_>, seq: u64, out: &mut Vec<u8>) -> Result<Vec<Range<usize>>, Fatal> {
     let Range { start, end } = page.seqs();
     let mut spans: Vec<Range<usize>> = Vec::with_capacity(page.len());
@@ -124,15 +126,15 @@ pub(crate) fn write_from(page: &StoredPage<'_>, seq: u64, out: &mut Vec<u8>) -> 
     Ok(spans)
 }
 
-/// Makes room for a page by the length of one of its messages: the others will be about as long.
+/// Reserves space for a page, assuming that all its messages are about `message_bytes` long.
 pub(crate) fn reserve(out: &mut Vec<u8>, message_bytes: usize, messages: usize) {
     out.reserve((message_bytes * messages / 8 * 9).min(PAGE_BYTES_AHEAD_MAX));
 }
 
-/// Writes a field that a page may show of each message beside the usual ones, with a comma before it.
+/// A function that writes one optional field of a message in a page, preceded by a comma.
 pub(crate) type Extra = fn(&StoredPage<'_>, Seq, &mut Vec<u8>) -> Result<(), Fatal>;
 
-/// A page of history, written out as it is taken from the state.
+/// A page of history, which is encoded while it is read from the state.
 pub(crate) struct PageBody<'a> {
     out: Vec<u8>,
     kept: &'a KeptMessages,
@@ -151,14 +153,14 @@ impl<'a> PageBody<'a> {
 }
 
 impl PageSink for PageBody<'_> {
-    /// An extra reads two of its own.
+    /// Counts one row for the message and two for each extra field.
     fn rows_per_message(&self) -> u32 {
-        u32::try_from(1 + 2 * self.extras.len()).expect("there are few")
+        u32::try_from(1 + 2 * self.extras.len()).expect("there are only a few extras")
     }
 
     fn take(&mut self, page: &StoredPage<'_>) -> Result<(), Fatal> {
         let out = &mut self.out;
-        // A read that turns out to be long begins again.
+        // A read that turns out to be large is restarted, so the buffer may hold an earlier attempt.
         out.clear();
         out.reserve(PAGE_BYTES_LEAST);
         out.extend_from_slice(b"{\"messages\":[");
@@ -180,7 +182,7 @@ impl PageSink for PageBody<'_> {
     }
 }
 
-/// The page's messages with more than is kept of them.
+/// Writes the page's messages with extra fields. This bypasses the cache, which does not hold those fields.
 fn write_with(page: &StoredPage<'_>, extras: &[Extra], out: &mut Vec<u8>) -> Result<(), Fatal> {
     let Range { start, end } = page.seqs();
     for seq in start..end {
@@ -212,8 +214,8 @@ fn string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');
 }
 
-/// Whether JSON writes any of them otherwise. Looks at all of them, which is many at a time; to stop at the first
-/// would be one at a time.
+/// Returns whether JSON must escape any of the bytes. It checks all of them without returning early, so that the loop
+/// can be vectorized.
 fn needs_escapes(bytes: &[u8]) -> bool {
     bytes.iter().fold(false, |found, byte| {
         found | (*byte < b' ') | (*byte == b'"') | (*byte == b'\\')
@@ -221,10 +223,10 @@ fn needs_escapes(bytes: &[u8]) -> bool {
 }
 
 fn plain<T: Serialize + ?Sized>(out: &mut Vec<u8>, value: &T) {
-    serde_json::to_writer(out, value).expect("memory takes strings, numbers and what was JSON");
+    serde_json::to_writer(out, value).expect("these values always serialize into memory");
 }
 
-/// Whom a message mentions.
+/// Converts a message's stored mentions to their wire form.
 pub(crate) fn shown_mentions(text: Option<&str>) -> Option<wire::Mentions> {
     match Mentions::of_text(text) {
         Mentions::Nobody => None,
@@ -233,7 +235,7 @@ pub(crate) fn shown_mentions(text: Option<&str>) -> Option<wire::Mentions> {
     }
 }
 
-/// The model that tests compare with.
+/// Converts a message to its wire type, which tests use as the reference encoding.
 #[cfg(test)]
 pub(crate) fn on_the_wire(message: Message) -> wire::Message {
     use crate::time::format_ms;
@@ -299,7 +301,7 @@ mod tests {
         let mut texts: Vec<String> = ["", "刚到,香得很。", "a\"b", "a\\b", "a/b", "\u{7f}\u{80}\u{2028}", "😀"]
             .map(str::to_owned)
             .to_vec();
-        // Each character that is written otherwise, and its neighbours, wherever in a text it stands.
+        // Test each character that needs escaping, and its neighbours, at various offsets in the text.
         for code in (0..0x30).chain(0x58..0x60) {
             let character = char::from(code);
             for place in [0, 1, 15, 16, 17, 31, 32, 33, 64] {

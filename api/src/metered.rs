@@ -1,7 +1,7 @@
-//! Counts the rows that a question reads against the budget of answers, while it reads them. A list that does not fit is
-//! given up before it is in memory. This holds for every question, because it is done in the view.
+//! Charges the rows that a query reads to the response budget as they are read, so that a list that does not fit is
+//! abandoned before it is in memory. The counting happens in the view and therefore covers every query.
 //!
-//! A question is first asked as [`Limited`], without a turn. If it reads too much, it is asked again as [`Metered`].
+//! A query first runs as [`Limited`], without a permit. If it reads too much, it runs again as [`Metered`].
 
 use std::cell::{Cell, RefCell};
 
@@ -12,14 +12,15 @@ use crate::budget::{Budget, Share};
 use crate::problem::{Kind, Problem};
 use crate::rate_key::RateKey;
 
-/// A large question counts in steps of this.
+/// A large query is charged to the budget in steps of this size.
 const STEP_BYTES: usize = 256 << 10;
-/// The largest page: 500 messages with the longest text and attributes. A scan that reads more does not keep it.
+/// The most that one query is charged. This is the size of the largest page: 500 messages with the longest text and
+/// attributes. A scan that reads more does not keep all of it in memory.
 const COUNTED_BYTES_MAX: usize = 64 << 20;
-/// The JSON that is made of the rows.
+/// The number of copies that are charged in addition to the rows: one, for the JSON that is built from them.
 const COPIES: usize = 1;
 
-/// A question that is given up when it has read more than so many bytes of rows. They are not counted.
+/// A query that is abandoned once it has read more than `bytes_max` bytes of rows. It is not charged to the budget.
 pub(crate) struct Limited<'a, Q: Ask> {
     query: &'a mut Query<Q>,
     bytes_max: usize,
@@ -27,9 +28,9 @@ pub(crate) struct Limited<'a, Q: Ask> {
 }
 
 pub(crate) struct TooLarge {
-    /// None is root.
+    /// `None` if the caller is root.
     pub(crate) caller: Option<RateKey>,
-    /// Root, an admin or a service.
+    /// Whether the caller is root, an admin or a service.
     pub(crate) acts_for_many: bool,
 }
 
@@ -44,7 +45,7 @@ impl<'a, Q: Ask> Limited<'a, Q> {
 
     pub(crate) fn into_outcome(self) -> Result<Answered<Q::Answer>, TooLarge> {
         self.outcome
-            .expect("a replica that says Ok has put the question to a state")
+            .expect("the replica has run the query if it returned Ok")
     }
 }
 
@@ -54,7 +55,7 @@ impl<Q: Ask> Question for Limited<'_, Q> {
     }
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal> {
-        let refuse = |_| Err(Problem::new(Kind::Overloaded, "it is asked again"));
+        let refuse = |_| Err(Problem::new(Kind::Overloaded, "the query is large and will be run again"));
         let meter = Meter::new(view, self.bytes_max, &refuse);
         let answered = query(&meter, self.query);
         self.outcome = Some(match meter.refused.take() {
@@ -65,16 +66,16 @@ impl<Q: Ask> Question for Limited<'_, Q> {
     }
 }
 
-/// A large question. The replica runs it aside.
+/// A large query. The replica runs it on a blocking thread.
 pub(crate) struct Metered<'a, Q: Ask> {
     query: Query<Q>,
-    /// None is root.
+    /// `None` if the caller is root.
     caller: Option<RateKey>,
     budget: &'a Budget,
     outcome: Option<Outcome<Q::Answer>>,
 }
 
-/// The share is there if the question has read more than a step.
+/// The result of a large query, with its share of the budget if it read more than `STEP_BYTES`.
 pub(crate) type Outcome<A> = Result<(Answered<A>, Option<Share>), Problem>;
 
 impl<'a, Q: Ask> Metered<'a, Q> {
@@ -89,7 +90,7 @@ impl<'a, Q: Ask> Metered<'a, Q> {
 
     pub(crate) fn into_outcome(self) -> Outcome<Q::Answer> {
         self.outcome
-            .expect("a replica that says Ok has put the question to a state")
+            .expect("the replica has run the query if it returned Ok")
     }
 
     fn ask_counting(&mut self, view: &dyn View) -> Result<Outcome<Q::Answer>, Fatal> {
@@ -137,8 +138,8 @@ fn too_large(view: &dyn View, caller: &Caller) -> Result<TooLarge, Fatal> {
     })
 }
 
-/// A view that reports the bytes read so far at every step. If the report is refused, it fails, which ends the question.
-/// That failure is no damage, and must not reach the replica.
+/// A view that calls `report` with the total number of bytes read, once every `step_bytes`. If `report` fails, the view
+/// returns an error to end the query. That error does not indicate damaged storage, so it must not reach the replica.
 struct Meter<'a> {
     view: &'a dyn View,
     step_bytes: usize,
@@ -166,7 +167,7 @@ impl<'a> Meter<'a> {
         if bytes - self.reported.get() > self.step_bytes {
             (self.report)(bytes).map_err(|problem| {
                 self.refused.set(Some(problem));
-                Fatal::Io("the read was given up".to_owned())
+                Fatal::Io("the read was abandoned".to_owned())
             })?;
             self.reported.set(bytes);
         }

@@ -1,4 +1,4 @@
-//! What `/metrics` says about HTTP. The raft node registers its own metrics in the same registry.
+//! The HTTP metrics that `/metrics` serves. The Raft node registers its own metrics in the same registry.
 
 use std::time::Duration;
 
@@ -10,35 +10,35 @@ pub(crate) struct Metrics {
     registry: Registry,
     requests: IntCounterVec,
     seconds: HistogramVec,
-    /// By class.
+    /// Requests in progress, by class.
     pub(crate) in_flight: IntGaugeVec,
-    /// Requests that found no room, by the bound.
+    /// Requests refused for lack of capacity, by the limit that was reached.
     pub(crate) refused: IntCounterVec,
     pub(crate) connections: IntGauge,
-    /// Connections that were turned away or cut, by reason.
+    /// Connections that the node rejected or closed, by reason.
     pub(crate) connections_cut: IntCounterVec,
     pub(crate) streams: IntGauge,
     pub(crate) slow_consumers: IntCounter,
-    /// Events of rooms that were written out, and those that were handed to readers: the same ones, many times.
+    /// Room events encoded for streams. One encoded event is delivered to many readers.
     pub(crate) events_encoded: IntCounter,
     pub(crate) events_delivered: IntCounter,
-    /// Bytes of events that are kept for all readers.
+    /// Bytes of encoded events that are buffered for all readers of a room.
     pub(crate) tail_bytes: IntGauge,
-    /// Messages of pages that were written out, and those whose bytes were there from another page.
+    /// Messages that were encoded for a page because they did not come from the cache.
     pub(crate) messages_written: IntCounter,
     pub(crate) messages_reused: IntCounter,
-    /// What is kept of them takes so much.
+    /// Bytes in the message cache.
     pub(crate) messages_kept_bytes: IntGauge,
 }
 
-/// Seconds. A write takes an fsync (about 1 ms) and a round trip, a time-out up to 60 s.
+/// Latency buckets in seconds. A write takes an fsync (about 1 ms) and a round trip. A time-out can take up to 60 s.
 const BUCKETS: &[f64] = &[
     0.0005, 0.001, 0.002, 0.004, 0.008, 0.016, 0.032, 0.064, 0.128, 0.256, 0.512, 1.024, 2.048, 4.096, 8.192, 60.0,
 ];
 
 impl Metrics {
     /// # Panics
-    /// When the registry already holds metrics of this crate: a registry serves one router.
+    /// If the registry already holds this crate's metrics. Each router needs its own registry.
     pub(crate) fn new(registry: Registry) -> Self {
         let requests = IntCounterVec::new(
             Opts::new(
@@ -50,7 +50,7 @@ impl Metrics {
         let seconds = HistogramVec::new(
             HistogramOpts::new(
                 "quorate_http_request_seconds",
-                "Seconds to an answer (of a stream: to its beginning), by route.",
+                "Seconds until the response is ready (for a stream, until it starts), by route.",
             )
             .buckets(BUCKETS.to_vec()),
             &["route"],
@@ -58,21 +58,21 @@ impl Metrics {
         let cut = IntCounterVec::new(
             Opts::new(
                 "quorate_http_connections_cut_total",
-                "Connections that the node ended, by reason.",
+                "Connections that the node rejected or closed, by reason.",
             ),
             &["reason"],
         );
         let in_flight = IntGaugeVec::new(
             Opts::new(
                 "quorate_http_requests_in_flight",
-                "Requests at work, by class, without open streams.",
+                "Requests in progress, by class, excluding open streams.",
             ),
             &["class"],
         );
         let refused = IntCounterVec::new(
             Opts::new(
                 "quorate_http_refused_total",
-                "Requests that were refused for want of room, by the bound that was reached.",
+                "Requests refused for lack of capacity, by the limit that was reached.",
             ),
             &["bound"],
         );
@@ -88,31 +88,31 @@ impl Metrics {
             streams: gauge("quorate_http_streams", "Open event streams."),
             slow_consumers: counter(
                 "quorate_http_slow_consumers_total",
-                "Streams ended because their reader was too slow.",
+                "Streams closed because their reader was too slow.",
             ),
             events_encoded: counter(
                 "quorate_http_stream_events_encoded_total",
-                "Events of rooms that were written out for streams.",
+                "Room events encoded for streams.",
             ),
             events_delivered: counter(
                 "quorate_http_stream_events_delivered_total",
-                "Events of rooms that were handed to streams' connections.",
+                "Room events delivered to stream connections.",
             ),
             tail_bytes: gauge(
                 "quorate_http_stream_tail_bytes",
-                "Bytes of written events that are kept for all who follow a room.",
+                "Bytes of encoded events buffered for the subscribers of rooms.",
             ),
             messages_written: counter(
                 "quorate_http_page_messages_written_total",
-                "Messages of pages of history that were read from the state and written out.",
+                "Messages in history pages that were read from the state and encoded.",
             ),
             messages_reused: counter(
                 "quorate_http_page_messages_reused_total",
-                "Messages of pages of history that were written out for an earlier page.",
+                "Messages in history pages that were served from the message cache.",
             ),
             messages_kept_bytes: gauge(
                 "quorate_http_page_kept_bytes",
-                "Bytes of written messages that are kept for pages to come.",
+                "Bytes in the message cache.",
             ),
             registry,
         };
@@ -136,7 +136,7 @@ impl Metrics {
             metrics
                 .registry
                 .register(collector)
-                .expect("a registry serves one router");
+                .expect("each router has its own registry");
         }
         metrics
     }
@@ -148,7 +148,7 @@ impl Metrics {
         self.seconds.with_label_values(&[route]).observe(took.as_secs_f64());
     }
 
-    /// All metrics of the registry in Prometheus' text format.
+    /// Encodes all metrics of the registry in the Prometheus text format.
     pub(crate) fn text(&self) -> Result<Vec<u8>, prometheus::Error> {
         let mut text = Vec::new();
         TextEncoder::new().encode(&self.registry.gather(), &mut text)?;
@@ -160,7 +160,7 @@ impl Metrics {
     }
 }
 
-/// An HTTP status has three digits; written without an allocation.
+/// Formats a three-digit HTTP status without allocating.
 fn three_digits(status: u16, digits: &mut [u8; 3]) -> &str {
     for (digit, power) in digits.iter_mut().zip([100, 10, 1]) {
         *digit = b'0' + u8::try_from(status / power % 10).expect("a digit is below 10");
@@ -168,7 +168,7 @@ fn three_digits(status: u16, digits: &mut [u8; 3]) -> &str {
     std::str::from_utf8(digits).expect("digits are ASCII")
 }
 
-/// Counts up while it lives.
+/// A guard that increments a gauge when it is created and decrements it when it is dropped.
 pub(crate) struct Gauged(IntGauge);
 
 impl Gauged {

@@ -1,6 +1,8 @@
-//! Names that users and rooms are given for the first time: what may stand in a URL, and cannot be taken for another. What
-//! exists keeps its name, so the rules of the state machine permit more. A lock is forgotten when nobody has asked for it
-//! for a while, so that its name is never new.
+//! Validates the names of new users and rooms. A new name must be usable in a URL and must not contain invisible
+//! characters, which could make it look like another name.
+//!
+//! Existing users and rooms keep their names, so the state machine's rules are more permissive. Lock names are not
+//! checked: an unused lock is deleted after a while, so a new lock name cannot be distinguished from an old one.
 
 use quorate_state_machine::{Ask, Caller, Code};
 
@@ -10,20 +12,21 @@ use crate::replica::{Level, ReadOptions, ReplicaError};
 use crate::request::{Call, WriteIntent};
 use crate::unseen;
 
-/// Why nothing new can have this name.
+/// Returns the reason why a new user or room cannot have this name, or `None` if it can.
 pub fn refusal(name: &str) -> Option<String> {
     if matches!(name, "." | "..") {
-        return Some(format!("{name:?} is no name: in a URL it means a folder"));
+        return Some(format!("{name:?} cannot be a name: in a URL it means a folder"));
     }
     let (c, _) = unseen::characters(name).find(|(_, unseen)| *unseen)?;
     Some(format!(
-        "the name has the character U+{:04X}, which nobody sees",
+        "the name contains the invisible character U+{:04X}",
         u32::from(c)
     ))
 }
 
 impl Call {
-    /// Refuses such a name in the field `what`, unless `existing` finds that it was given by an earlier build.
+    /// Refuses an unsuitable name in the field `what`, unless the query `existing` finds that the name is already in
+    /// use. Earlier releases allowed such names.
     pub(crate) async fn new_name<Q: Ask>(
         &self,
         intent: &WriteIntent,
@@ -36,7 +39,7 @@ impl Call {
         };
         let refused = Problem::bad_request(format!("{what}: {why}"));
         let deadline = intent.deadline();
-        // Who is nobody is told of the name only.
+        // An unauthenticated caller only learns that the name is invalid, not whether it exists.
         let Ok(caller) = intent.caller() else {
             return Err(refused);
         };
@@ -67,10 +70,13 @@ mod tests {
     fn the_refusal_names_what_is_wrong() {
         assert_eq!(refusal("kim"), None);
         assert_eq!(refusal("..."), None);
-        assert_eq!(refusal("..").unwrap(), r#"".." is no name: in a URL it means a folder"#);
+        assert_eq!(
+            refusal("..").unwrap(),
+            r#"".." cannot be a name: in a URL it means a folder"#
+        );
         assert_eq!(
             refusal("kim\u{ad}").unwrap(),
-            "the name has the character U+00AD, which nobody sees"
+            "the name contains the invisible character U+00AD"
         );
     }
 }

@@ -1,7 +1,8 @@
-//! What a route promises. A route exists only together with one of these (see `routes`): the front
-//! reads its rule from it, the handler its query parameters, and `openapi` writes the rest down for
-//! callers. What is the same for all reads, all writes or all probes is added here by rule, so that a
-//! declaration says only what is its own.
+//! Declares the contract of a route.
+//!
+//! Every route has an `Operation` (see `routes`). The middleware reads its rule, the handler reads its query
+//! parameters, and `openapi` documents it for callers. The parts that all reads, all writes or all probes share are
+//! added here, so a declaration lists only what is specific to its route.
 
 use http::Method;
 use http::header::{self, HeaderName};
@@ -17,10 +18,10 @@ use crate::header_names::{
 use crate::problem::Kind;
 use crate::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 
-/// How a route is treated.
+/// How the middleware treats a route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rule {
-    /// Health, metrics, and what is no route: answered even when the node is overloaded.
+    /// Health checks, metrics and unmatched paths. These are served even when the node is overloaded.
     Probe,
     Read,
     Write(BodyRule),
@@ -29,38 +30,38 @@ pub(crate) enum Rule {
 /// Which body a write takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BodyRule {
-    /// None; one that comes is read (it counts for the idempotency key) and otherwise ignored.
+    /// No body is expected. If one is sent, it is read for the idempotency fingerprint and otherwise ignored.
     Unused,
     Json,
-    /// As JSON, but no body is an empty object.
+    /// Like `Json`, but an empty body counts as an empty object.
     OptionalJson,
-    /// RFC 7396, under its own media type or as plain JSON.
+    /// A merge patch (RFC 7396), sent with its own media type or as plain JSON.
     MergePatch,
-    /// Of any type and size; the handler reads it as it comes.
+    /// A body of any type and size, which the handler reads as it arrives.
     Streamed,
 }
 
 #[derive(Clone)]
 pub(crate) struct Operation {
     pub(crate) method: Method,
-    /// The pattern, for example `/v1/rooms/{room}`.
+    /// The path pattern, for example `/v1/rooms/{room}`.
     pub(crate) path: &'static str,
     pub(crate) rule: Rule,
-    /// What programs that are made from the document call it.
+    /// The `operationId`, which generated clients use as the method name.
     pub(crate) id: String,
-    /// The section of the document; the table sets it.
+    /// The section of the OpenAPI document. The route table sets it.
     pub(crate) tag: &'static str,
     pub(crate) summary: &'static str,
     pub(crate) about: &'static str,
-    /// What segments of the path are, where they are no usual ones.
+    /// Descriptions of the path parameters that have no default description.
     pub(crate) segments: Vec<Segment>,
-    /// Any other query parameter is a 400.
+    /// The accepted query parameters. Any other one is refused with 400.
     pub(crate) query: Vec<Parameter>,
     pub(crate) headers: Vec<HeaderName>,
     pub(crate) body: Option<SchemaOf>,
     pub(crate) answers: Vec<Answer>,
     pub(crate) errors: Vec<Kind>,
-    /// It may be an operation of a transaction.
+    /// Whether the operation can be a step of a transaction.
     pub(crate) is_step: bool,
 }
 
@@ -69,7 +70,7 @@ pub(crate) struct Operation {
 pub(crate) struct Parameter {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
-    /// As JSON Schema has it.
+    /// A function that returns the parameter's JSON Schema.
     pub(crate) schema: fn() -> Value,
     pub(crate) need: Need,
 }
@@ -78,9 +79,9 @@ pub(crate) struct Parameter {
 pub(crate) enum Need {
     Optional,
     Required,
-    /// Its name alone says something.
+    /// The parameter may be given without a value.
     MayBeEmpty,
-    /// May be there several times.
+    /// The parameter may appear several times.
     Repeated,
 }
 
@@ -113,7 +114,7 @@ impl Parameter {
     }
 }
 
-/// A segment of the path that stands for something.
+/// A path parameter.
 #[derive(Clone, Copy)]
 pub(crate) struct Segment {
     pub(crate) name: &'static str,
@@ -124,46 +125,46 @@ pub(crate) struct Segment {
 pub(crate) const LEVEL: Parameter = Parameter::optional(
     "level",
     || json!({"type": "string", "enum": ["linearizable", "local"], "default": "linearizable"}),
-    "`linearizable` reflects everything that was acknowledged before the request began; `local` answers from \
-     what the node has, also without a leader.",
+    "`linearizable` reflects every write that was acknowledged before the request began. `local` reads the \
+     node's own state, and works without a leader.",
 );
 
 pub(crate) const REDIRECT: Parameter = Parameter::optional(
     "redirect",
     || json!({"type": "string", "enum": ["true", "false"], "default": "false"}),
-    "Where a follower would forward the request to the leader: answer 307 with the leader's URL instead.",
+    "If true, a follower responds with 307 and the leader's URL instead of forwarding the request.",
 );
 
 pub(crate) const LIMIT: Parameter = Parameter::optional(
     "limit",
     || json!({"type": "integer", "minimum": 1, "maximum": LIMIT_MAX, "default": LIMIT_DEFAULT}),
-    "At most so many.",
+    "The maximum number of items to return.",
 );
 
 pub(crate) const CURSOR: Parameter = Parameter::optional(
     "cursor",
     || json!({"type": "string", "minLength": 3, "pattern": "^[a-z]([0-9A-Fa-f]{2})+$", "format": "quorate-cursor"}),
-    "`next_cursor` of the page before. Opaque; belongs to its list.",
+    "The `next_cursor` of the previous page. It is opaque, and valid only for the same list.",
 );
 
-/// The longest wait of a long poll. Proxies commonly cut what is silent for longer.
+/// The maximum wait of a long poll. Proxies often close connections that are idle for longer.
 pub(crate) const WAIT_MS_MAX: u64 = 60_000;
 
 pub(crate) const WAIT_MS: Parameter = Parameter::optional(
     "wait_ms",
     || json!({"type": "integer", "minimum": 0, "maximum": WAIT_MS_MAX, "default": 0}),
-    "Where there is nothing yet, wait so long for it.",
+    "How many milliseconds to wait if there is nothing to return yet.",
 );
 
-/// A seq. Whatever lies beyond the end is as far beyond as any other number.
+/// Returns the schema of a seq. It has no maximum, because all numbers past the end of a room are treated alike.
 pub(crate) fn seq() -> Value {
     json!({"type": "integer", "minimum": 0, "examples": [17]})
 }
 
-/// Gives a type's schema, and leaves the types that it refers to with the generator.
+/// A function that returns a type's schema and registers the types that it refers to with the generator.
 pub(crate) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 
-/// An answer that is no error.
+/// A successful response.
 #[derive(Clone)]
 pub(crate) struct Answer {
     pub(crate) status: u16,
@@ -175,15 +176,15 @@ pub(crate) struct Answer {
 pub(crate) enum Content {
     Nothing,
     Json(SchemaOf),
-    /// Of this media type.
+    /// Text of this media type.
     Text(&'static str),
-    /// Of no type that a node knows.
+    /// Opaque bytes.
     Bytes,
-    /// Of whatever type was uploaded.
+    /// A file, with the media type that it was uploaded with.
     File,
-    /// Server-Sent Events. The type has a field for each.
+    /// Server-Sent Events. The schema has one field for each kind of event.
     Events(SchemaOf),
-    /// Frames of JSON in both directions.
+    /// A WebSocket with JSON frames in both directions.
     Socket {
         requests: SchemaOf,
         answers: SchemaOf,
@@ -194,10 +195,10 @@ fn schema_of<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     generator.subschema_for::<T>()
 }
 
-/// Errors that every route may give.
+/// Errors that any route can return.
 const ALWAYS: [Kind; 2] = [Kind::BadRequest, Kind::Internal];
 
-/// Errors of everything that needs a place among the requests at work, and a state to look at.
+/// Errors of any route that needs a concurrency permit and access to the state.
 const WORK: [Kind; 6] = [
     Kind::Refused(Code::Unauthenticated),
     Kind::Refused(Code::RateLimited),
@@ -207,7 +208,7 @@ const WORK: [Kind; 6] = [
     Kind::ShuttingDown,
 ];
 
-/// Errors of whatever goes into the log.
+/// Errors of any route that writes to the Raft log.
 const LOG: [Kind; 7] = [
     Kind::BodyTimeout,
     Kind::TooLarge,
@@ -219,7 +220,7 @@ const LOG: [Kind; 7] = [
 ];
 
 impl Operation {
-    /// `GET`, at the level that the caller asks for.
+    /// Declares a `GET` that reads at the consistency level that the caller requests.
     pub(crate) fn read(path: &'static str, id: &str, summary: &'static str) -> Self {
         let mut this = Self::new(Method::GET, path, Rule::Read, id, summary);
         this.query.push(LEVEL);
@@ -227,7 +228,7 @@ impl Operation {
         this.errors(&WORK).errors(&[Code::PositionExpired]).of_path()
     }
 
-    /// A write without a body, until [`Self::json`] or one of its kin gives it one.
+    /// Declares a write. It takes no body unless [`Self::json`] or a similar method adds one.
     pub(crate) fn write(method: Method, path: &'static str, id: &str, summary: &'static str) -> Self {
         let mut this = Self::new(method, path, Rule::Write(BodyRule::Unused), id, summary);
         this.query.push(REDIRECT);
@@ -242,7 +243,7 @@ impl Operation {
         this.errors(&WORK).errors(&LOG).of_path()
     }
 
-    /// `PUT` of what is told to others and not stored.
+    /// Declares a `PUT` of ephemeral data, such as typing, which is sent to other users but not stored.
     pub(crate) fn passing(path: &'static str, id: &str, summary: &'static str) -> Self {
         let mut this = Self::new(Method::PUT, path, Rule::Write(BodyRule::Unused), id, summary);
         this.headers.extend([X_USER, REQUEST_TIMEOUT_MS]);
@@ -251,7 +252,7 @@ impl Operation {
             .of_path()
     }
 
-    /// `GET`, answered even when the node is overloaded.
+    /// Declares a `GET` that is served even when the node is overloaded.
     pub(crate) fn probe(path: &'static str, id: &str, summary: &'static str) -> Self {
         Self::new(Method::GET, path, Rule::Probe, id, summary)
     }
@@ -272,13 +273,13 @@ impl Operation {
         Self::write(Method::DELETE, path, id, summary)
     }
 
-    /// What is no route: no path of the document, but treated by the same front.
+    /// Creates a placeholder for requests that match no route. It is not documented, but uses the same middleware.
     pub(crate) fn none(label: &'static str) -> Self {
         Self::new(Method::GET, label, Rule::Probe, "", "")
     }
 
     fn new(method: Method, path: &'static str, rule: Rule, id: &str, summary: &'static str) -> Self {
-        // The routes that are there under a second prefix need a name of their own.
+        // Aliases under the `/api/` prefix need their own operation id.
         let suffix = if path.starts_with("/api/") { "UnderApi" } else { "" };
         Self {
             method,
@@ -298,7 +299,7 @@ impl Operation {
         }
     }
 
-    /// What the path names may not be there, or not be for the caller.
+    /// Adds the errors that the path implies: the entity that it names may not exist, or the caller may lack access.
     fn of_path(self) -> Self {
         let this = if self.path.contains('{') {
             self.errors(&[Code::NotFound])
@@ -312,25 +313,25 @@ impl Operation {
         }
     }
 
-    /// More than the summary, in whole sentences.
+    /// Sets the description that follows the summary. Write it in full sentences.
     pub(crate) fn about(mut self, about: &'static str) -> Self {
         self.about = about;
         self
     }
 
-    /// For a write that may be an operation of a transaction. Its handler calls `write` once, and changes nothing else.
+    /// Allows this write as a step of a transaction. Its handler must call `write` once and have no other side effects.
     pub(crate) fn also_in_transactions(mut self) -> Self {
         self.is_step = true;
         self
     }
 
-    /// Query parameters beside those of its rule.
+    /// Adds query parameters to those that the rule implies.
     pub(crate) fn query(mut self, parameters: &[Parameter]) -> Self {
         self.query.extend(parameters);
         self
     }
 
-    /// What `{name}` in the path is.
+    /// Describes the path parameter `{name}`.
     pub(crate) fn segment<T: JsonSchema>(mut self, name: &'static str, about: &'static str) -> Self {
         self.segments.push(Segment {
             name,
@@ -344,13 +345,13 @@ impl Operation {
         self.query.iter().any(|own| own.name == parameter.name)
     }
 
-    /// Request headers beside those of its rule.
+    /// Adds a request header to those that the rule implies.
     pub(crate) fn header(mut self, name: HeaderName) -> Self {
         self.headers.push(name);
         self
     }
 
-    /// Errors beside those of its rule and path.
+    /// Adds errors to those that the rule and the path imply.
     pub(crate) fn errors<K: Into<Kind> + Copy>(mut self, kinds: &[K]) -> Self {
         for kind in kinds {
             let kind = (*kind).into();
@@ -365,7 +366,7 @@ impl Operation {
         self.with_body(BodyRule::Json, schema_of::<T>)
     }
 
-    /// No body stands for an empty object.
+    /// Declares an optional JSON body. An empty body counts as an empty object.
     pub(crate) fn optional_json<T: JsonSchema>(self) -> Self {
         self.with_body(BodyRule::OptionalJson, schema_of::<T>)
     }
@@ -374,7 +375,8 @@ impl Operation {
         self.with_body(BodyRule::MergePatch, schema_of::<T>)
     }
 
-    /// An upload. It takes no conditions and is not redirected: either would be told only after the last byte.
+    /// Declares an upload. Uploads support neither conditions nor redirects, because the client would learn of a failed
+    /// condition or a redirect only after sending the last byte.
     pub(crate) fn streamed(mut self) -> Self {
         self.rule = Rule::Write(BodyRule::Streamed);
         self.headers
@@ -390,15 +392,15 @@ impl Operation {
         self.errors(&[Kind::UnsupportedMediaType])
     }
 
-    /// For what is no command of the log, so that nothing could hold a condition or a key against it;
-    /// and which is the administrator's.
+    /// Declares an administrative operation. It is not a state machine command, so conditions cannot be checked and
+    /// idempotency keys cannot conflict.
     pub(crate) fn admin(mut self) -> Self {
         let conditions = [header::IF_MATCH, header::IF_NONE_MATCH, IF_LOCK];
         self.headers.retain(|name| !conditions.contains(name));
         let of_the_log = [Code::IdempotencyMismatch, Code::PreconditionFailed, Code::LockLost];
         self.errors
             .retain(|kind| !of_the_log.iter().any(|code| *kind == Kind::Refused(*code)));
-        // The replica refuses with these (`replica::AdminError`).
+        // The replica can refuse with these codes (`replica::AdminError`).
         self.errors(&[
             Code::Forbidden,
             Code::NotFound,
@@ -409,7 +411,7 @@ impl Operation {
         .errors(&[Kind::DiskFull])
     }
 
-    /// For a command that takes no key: what was decided is not answered again.
+    /// Declares that the command takes no idempotency key, so its result is never replayed.
     pub(crate) fn without_key(mut self) -> Self {
         self.headers.retain(|name| *name != IDEMPOTENCY_KEY);
         self.errors
@@ -417,25 +419,25 @@ impl Operation {
         self
     }
 
-    /// For a read of something else than one node's state: there is no position that it could wait for.
+    /// Declares that the read cannot wait for a position, because it does not query a single node's state.
     pub(crate) fn without_min_position(mut self) -> Self {
         self.headers.retain(|name| *name != X_MIN_POSITION);
         self.errors.retain(|kind| *kind != Kind::Refused(Code::PositionExpired));
         self
     }
 
-    /// For a write that the asked node does itself.
+    /// Declares that the receiving node performs the write itself and never redirects it.
     pub(crate) fn without_redirect(mut self) -> Self {
         self.query.retain(|parameter| parameter.name != REDIRECT.name);
         self
     }
 
-    /// JSON that is no entity.
+    /// Adds a JSON response without an ETag.
     pub(crate) fn answers<T: JsonSchema>(self, status: u16) -> Self {
         self.answer(status, Content::Json(schema_of::<T>), &[])
     }
 
-    /// An entity, with its tag; of a read also that it is unchanged.
+    /// Adds a 200 response with an entity and its ETag. A read also gets `If-None-Match` and a 304 response.
     pub(crate) fn entity<T: JsonSchema>(self) -> Self {
         let this = self.answer(200, Content::Json(schema_of::<T>), &[header::ETAG]);
         if this.rule == Rule::Read {
@@ -446,12 +448,13 @@ impl Operation {
         }
     }
 
-    /// An entity whose form changes with time, so that its tag says nothing of what is shown.
+    /// Adds a 200 response with an entity whose representation changes over time under the same ETag, so there is no
+    /// 304.
     pub(crate) fn moving_entity<T: JsonSchema>(self) -> Self {
         self.answer(200, Content::Json(schema_of::<T>), &[header::ETAG])
     }
 
-    /// A new entity, with its tag and its place.
+    /// Adds a 201 response with a new entity, its ETag and its location.
     pub(crate) fn created<T: JsonSchema>(self) -> Self {
         self.answer(201, Content::Json(schema_of::<T>), &[header::ETAG, header::LOCATION])
     }
@@ -460,12 +463,12 @@ impl Operation {
         self.answer(204, Content::Nothing, &[])
     }
 
-    /// It is written down, and goes on by itself.
+    /// Adds a 202 response: the request is recorded, and the work continues in the background.
     pub(crate) fn accepted(self) -> Self {
         self.answer(202, Content::Nothing, &[])
     }
 
-    /// One page of a list.
+    /// Adds a response with one page of a list, and the `limit` and `cursor` parameters.
     pub(crate) fn list<T: JsonSchema>(self) -> Self {
         self.query(&[LIMIT, CURSOR])
             .answer(200, Content::Json(schema_of::<T>), &[header::LINK])
@@ -475,12 +478,12 @@ impl Operation {
         self.answer(200, Content::Text(media_type), &[])
     }
 
-    /// Bytes, with their digest.
+    /// Adds a binary response with its SHA-256 digest in a header.
     pub(crate) fn bytes(self) -> Self {
         self.answer(200, Content::Bytes, &[X_SHA256])
     }
 
-    /// A file, a range of it, or that it is unchanged.
+    /// Adds the responses of a download: the whole file (200), a range (206), or not modified (304).
     pub(crate) fn file(mut self) -> Self {
         self.headers
             .extend([header::RANGE, header::IF_RANGE, header::IF_NONE_MATCH]);
@@ -490,17 +493,17 @@ impl Operation {
             .answer(304, Content::Nothing, &[header::ETAG])
     }
 
-    /// JSON whose form is another document's to say.
+    /// Adds a JSON response whose schema is specified elsewhere.
     pub(crate) fn any_json(self) -> Self {
         self.answer(200, Content::Json(|_| json_schema!({"type": "object"})), &[])
     }
 
-    /// A stream; which events it carries, the type says.
+    /// Adds an event stream as the response. `Events` lists its events.
     pub(crate) fn events<Events: JsonSchema>(self) -> Self {
         self.answer(200, Content::Events(schema_of::<Events>), &[X_ACCEL_BUFFERING])
     }
 
-    /// A connection that goes on as a WebSocket; which frames it then carries, these types say.
+    /// Adds an upgrade to a WebSocket. `Requests` and `Answers` describe the frames of the client and of the server.
     pub(crate) fn socket<Requests: JsonSchema, Answers: JsonSchema>(self) -> Self {
         let frames = Content::Socket {
             requests: schema_of::<Requests>,
@@ -509,7 +512,7 @@ impl Operation {
         self.answer(101, frames, &[])
     }
 
-    /// Adds to the headers those that every answer of its rule has.
+    /// Adds a response with the given headers and the standard headers of the rule.
     fn answer(mut self, status: u16, content: Content, headers: &[HeaderName]) -> Self {
         let of_the_log = [header::IF_MATCH, IDEMPOTENCY_KEY];
         let replayed = matches!(self.rule, Rule::Write(_)) && of_the_log.iter().all(|name| self.headers.contains(name));
@@ -524,7 +527,7 @@ impl Operation {
         self
     }
 
-    /// What the front puts on every answer, errors included.
+    /// Returns the headers that the middleware adds to every response, including errors.
     pub(crate) fn standard_headers(&self) -> Vec<HeaderName> {
         let mut headers = vec![X_REQUEST_ID, X_NODE, X_LEADER, X_TERM, X_POSITION];
         if self.rule == Rule::Read {

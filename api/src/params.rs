@@ -1,5 +1,5 @@
-//! The query of a URL. A parameter that a route does not know, or one that comes twice, is an error:
-//! a misspelt `limit` must not silently mean the default.
+//! Parses the query string of a URL. Unknown and duplicate parameters are errors, so that a misspelt `limit` does not
+//! silently select the default.
 
 use quorate_state_machine::Position;
 use quorate_state_machine::limits::{LIMIT_DEFAULT, LIMIT_MAX};
@@ -14,8 +14,8 @@ pub(crate) struct Params {
 }
 
 impl Params {
-    /// `+` stands for itself (RFC 3986), so that a time's offset needs no escape; no value of the
-    /// contract holds a blank.
+    /// Parses a query string. `+` is literal (RFC 3986) and not a space, so the UTC offset of a timestamp needs no
+    /// escaping.
     pub(crate) fn parse(query: Option<&str>, known: &[Parameter]) -> Result<Self, Problem> {
         let mut params = Self::default();
         for pair in query.unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
@@ -25,14 +25,14 @@ impl Params {
                 return Err(Problem::bad_request("the query is not percent-encoded UTF-8"));
             };
             let Some(parameter) = known.iter().find(|parameter| parameter.name == name) else {
-                // Without a `=`, the name may be a value.
+                // Without a `=`, the text may be a misplaced secret, so do not quote it.
                 let name = if pair.contains('=') { quotable(&name) } else { "…" };
                 let known: Vec<_> = known.iter().map(|parameter| parameter.name).collect();
                 let detail = format!("unknown query parameter {name:?}, expected one of {known:?}");
                 return Err(Problem::bad_request(detail));
             };
             if !matches!(parameter.need, Need::Repeated) && params.get(&name).is_some() {
-                return Err(Problem::bad_request(format!("query parameter {name:?} is there twice")));
+                return Err(Problem::bad_request(format!("query parameter {name:?} is given twice")));
             }
             params.pairs.push((name, value));
         }
@@ -46,7 +46,7 @@ impl Params {
             .map(|(_, value)| value.as_str())
     }
 
-    /// All values of one that may be repeated.
+    /// Returns all values of a repeatable parameter.
     pub(crate) fn all(&self, name: &str) -> impl Iterator<Item = &str> {
         self.pairs().filter(move |(n, _)| *n == name).map(|(_, value)| value)
     }
@@ -55,7 +55,7 @@ impl Params {
         self.pairs.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// `limit`: 1 to 500, 50 when absent.
+    /// Returns `limit`, which must be 1 to 500 and defaults to 50.
     pub(crate) fn limit(&self) -> Result<u32, Problem> {
         let Some(text) = self.get("limit") else {
             return Ok(LIMIT_DEFAULT);
@@ -66,17 +66,17 @@ impl Params {
             .ok_or_else(|| Problem::bad_request(format!("limit must be a number from 1 to {LIMIT_MAX}")))
     }
 
-    /// `wait_ms` of a long poll: 0 when absent.
+    /// Returns the `wait_ms` of a long poll, which defaults to 0.
     pub(crate) fn wait_ms(&self) -> Result<u64, Problem> {
         match self.get(WAIT_MS.name).map(number) {
             None => Ok(0),
             Some(Some(wait_ms)) if wait_ms <= WAIT_MS_MAX => Ok(wait_ms),
-            Some(_) => Err(Problem::bad_request(format!("wait_ms is 0 to {WAIT_MS_MAX}"))),
+            Some(_) => Err(Problem::bad_request(format!("wait_ms must be from 0 to {WAIT_MS_MAX}"))),
         }
     }
 
     pub(crate) fn position(&self, name: &str) -> Result<Option<Position>, Problem> {
-        let bad = |_| Problem::bad_request(format!("{name} is not one of this store"));
+        let bad = |_| Problem::bad_request(format!("{name} is not a valid position"));
         self.get(name).map(|text| text.parse().map_err(bad)).transpose()
     }
 
@@ -90,12 +90,12 @@ impl Params {
 
     pub(crate) fn seq(&self, name: &str) -> Result<Option<u64>, Problem> {
         self.get(name)
-            .map(|text| number(text).ok_or_else(|| Problem::bad_request(format!("{name} must be a seq, a number"))))
+            .map(|text| number(text).ok_or_else(|| Problem::bad_request(format!("{name} must be a message number"))))
             .transpose()
     }
 }
 
-/// Decimal digits and nothing else. What is above u64 is as far beyond every end as u64's largest.
+/// Parses a string of decimal digits. Larger values become `u64::MAX`, which is also past the end of any sequence.
 pub(crate) fn number(text: &str) -> Option<u64> {
     if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;

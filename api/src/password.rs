@@ -1,5 +1,5 @@
-//! Passwords become argon2id hashes here, before any command is made: neither the log nor the state
-//! ever holds one. Signing in verifies against them.
+//! Hashes and verifies passwords with argon2id. A password is hashed before the command is built, so neither the log
+//! nor the state ever contains one.
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
@@ -15,25 +15,25 @@ use crate::fair_queue::FairQueue;
 use crate::problem::{Kind, Problem};
 use crate::rate_limit::spread_s;
 
-/// Each hash takes 19 MiB and some 30 ms of a core. Half of the cores are left to Raft and to all other requests, and
-/// beyond eight hashes at once memory counts for more than time.
+/// The maximum number of concurrent hashes. Each takes 19 MiB and about 30 ms of CPU. Hashing uses at most half of the
+/// cores, leaving the rest to Raft and other requests. Beyond eight, the memory cost outweighs the time saved.
 const HASHES_AT_ONCE_MAX: usize = 8;
-/// Who wait for their turn: what one core does in 3 s, which is less than a request's usual time. When it is full,
-/// 429 goes to the newcomer, or to the last from an address with more who wait.
+/// The capacity of the queue. One core clears it in 3 s, which is less than the usual request time-out. When it is
+/// full, 429 goes to the new request, or to the last request from an address that has more requests waiting.
 const WAITING_MAX: usize = 100;
-/// How long somebody waits who sets a password. After it he gets 429.
+/// How long a request that sets a password waits in the queue before it fails with 429.
 const SET_WAIT_MAX: Duration = Duration::from_secs(3);
 
-/// What the password of nobody is verified against, so that it takes as long as that of somebody. Of no password
-/// that anybody knows; with the same parameters as [`Hasher::hash`] (a test compares them).
+/// A dummy hash that is verified when there is no real one, so that a sign-in as an unknown user takes the usual time.
+/// No known password matches it. It has the same parameters as [`Hasher::hash`], which a test checks.
 const NOBODY: &str = "$argon2id$v=19$m=19456,t=2,p=1$cXVvcmF0ZSBub2JvZHk$bm8gdXNlciBvZiBxdW9yYXRlIGhhcyB0aGlzIGhhc2g";
 
-/// Who wait together for their turn.
+/// The key by which waiting requests are grouped in the fair queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Line {
-    /// Users who set a password: they have proved who they are.
+    /// Authenticated users who are setting a password.
     Known,
-    /// Those who sign in from one address.
+    /// Unauthenticated requests, such as sign-ins, from one address.
     From(IpAddr),
 }
 
@@ -54,7 +54,8 @@ impl Hasher {
         }
     }
 
-    /// The hash in PHC form, with a salt from the system's randomness. `from`: where somebody asks who is nobody yet.
+    /// Returns the password's hash in PHC format, with a random salt. `from` is the client's address if the caller is
+    /// not authenticated.
     pub(crate) async fn hash(&self, password: String, from: Option<IpAddr>) -> Result<String, Problem> {
         let password = prepared(&password);
         self.run(from.map_or(Line::Known, Line::From), SET_WAIT_MAX, move || {
@@ -65,8 +66,8 @@ impl Hasher {
         .await
     }
 
-    /// Whether the password is the one of the hash; never without a hash, which costs as much. Others who sign in
-    /// from the same address wait in the same line.
+    /// Returns whether the password matches the hash. Without a hash it returns false, but takes just as long. Sign-ins
+    /// from the same address share a queue.
     pub(crate) async fn verify(
         &self,
         password: String,
@@ -74,7 +75,7 @@ impl Hasher {
         from: IpAddr,
         deadline: Instant,
     ) -> Result<bool, Problem> {
-        // The rest is for the hash itself, and for the session that is written after it.
+        // Leave a quarter of the time for hashing and for writing the session afterwards.
         let wait = deadline.saturating_duration_since(Instant::now()) * 3 / 4;
         self.run(Line::From(from), wait, move || {
             let hash = PasswordHash::new(hash.as_deref().unwrap_or(NOBODY))?;
@@ -84,7 +85,8 @@ impl Hasher {
                 Err(error) => Err(error),
             };
             let prepared = prepared(&password);
-            // Older hashes are of the password as it was typed. They stay: a new one would end the user's sessions.
+            // Older hashes are of the unnormalized password. They are not replaced, because a new hash would end the
+            // user's sessions.
             Ok::<_, argon2::password_hash::Error>(
                 is_of_hash(&prepared)? || (prepared != password && is_of_hash(&password)?),
             )
@@ -92,9 +94,9 @@ impl Hasher {
         .await
     }
 
-    /// The same for the same password and scope, on every node. It stands for the password in an
-    /// idempotency fingerprint: a fast hash of the body would let a thief of the disk try passwords
-    /// much faster than against the stored one.
+    /// Returns a slow hash that replaces the password in an idempotency fingerprint. The result depends only on the
+    /// password and the scope, so it is the same on every node. A fast hash of the body would let an attacker with the
+    /// disk guess passwords much faster than the stored hash does.
     pub(crate) async fn stand_in(&self, password: String, scope: &str) -> Result<Vec<u8>, Problem> {
         let salt = format!("quorate idempotency {scope}");
         self.run(Line::Known, SET_WAIT_MAX, move || {
@@ -118,12 +120,12 @@ impl Hasher {
         let turn = tokio::time::timeout(wait, self.queue.turn(line)).await;
         let Ok(Some(turn)) = turn else {
             return Err(
-                Problem::new(Kind::Overloaded, "too many passwords wait to be hashed on this node")
+                Problem::new(Kind::Overloaded, "too many password hashes are queued on this node")
                     .with_header(header::RETRY_AFTER, HeaderValue::from(spread_s(1))),
             );
         };
         let hashed = tokio::task::spawn_blocking(move || {
-            // Held by the work itself: a caller who goes away does not free the core.
+            // The task holds the permit, because it keeps using the core even if the caller disconnects.
             let _turn = turn;
             hash()
         });
@@ -133,16 +135,16 @@ impl Hasher {
                 format!("failed to hash the password: {error}"),
                 false,
             )),
-            Err(_) => Err(Problem::internal("the password's hashing was broken off", false)),
+            Err(_) => Err(Problem::internal("hashing the password was interrupted", false)),
         }
     }
 }
 
-/// What a password is hashed as, so that it is the same from every keyboard: with ASCII spaces, and in NFC (the
-/// mappings of OpaqueString, RFC 8265).
+/// Normalizes a password so that it hashes the same from every keyboard. Spaces become ASCII spaces and the text is
+/// converted to NFC, as in OpaqueString (RFC 8265).
 fn prepared(password: &str) -> String {
     let space = |character| match character {
-        // All others of Unicode's category Zs.
+        // The non-ASCII characters of Unicode category Zs.
         '\u{a0}' | '\u{1680}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{205f}' | '\u{3000}' => ' ',
         _ => character,
     };
@@ -201,7 +203,7 @@ mod tests {
         assert!(!verify(&hasher, "cafe noir", Some(&hash)).await.unwrap());
     }
 
-    /// As earlier releases stored it.
+    /// Earlier releases hashed passwords without normalizing them.
     #[tokio::test]
     async fn a_hash_of_the_password_as_typed_still_counts() {
         let typed = "cafe\u{301}\u{a0}noir";
@@ -211,7 +213,7 @@ mod tests {
         assert!(!verify(&hasher, "caf\u{e9} noir", Some(&hash)).await.unwrap());
     }
 
-    /// Nobody's password takes as long as anybody's: the parameters and the lengths are the same.
+    /// The dummy hash takes as long to verify as a real one, because its parameters and length are the same.
     #[tokio::test]
     async fn nobody_costs_as_much_as_somebody() {
         let hash = Hasher::new().hash("secret".to_owned(), None).await.unwrap();
@@ -223,7 +225,7 @@ mod tests {
         assert!(nobody.salt.is_some());
     }
 
-    /// With one turn at a time and one who may wait, the first to come is served, and the second is refused.
+    /// With the only permit taken and a queue of one, the first request waits and is served, and the second is refused.
     #[tokio::test]
     async fn a_hash_waits_for_its_turn_and_a_full_queue_refuses() {
         let hasher = Hasher::with(1, 1);

@@ -1,4 +1,4 @@
-//! Names in paths and headers: percent-encoded UTF-8.
+//! Percent-encoding of UTF-8 names in paths and headers.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, utf8_percent_encode};
 
@@ -9,7 +9,7 @@ pub(crate) fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// None where a `%` is not followed by two hex digits, or the bytes are not UTF-8.
+/// Decodes percent-encoded UTF-8. Returns `None` if a `%` is not followed by two hex digits or the result is not UTF-8.
 pub(crate) fn decode(encoded: &[u8]) -> Option<String> {
     let mut rest = encoded;
     while let Some(at) = rest.iter().position(|byte| *byte == b'%') {

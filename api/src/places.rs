@@ -1,10 +1,10 @@
-//! How many requests of each kind may be at work. Each kind has places of its own, so that readers
-//! who wait for a majority do not keep writers out, and nobody keeps the administrator out.
+//! Limits the number of concurrent requests in each class. Every class has its own permits, so reads that wait for a
+//! majority cannot block writes, and neither can block administrative requests.
 //!
-//! Nobody waits for a place: who finds none is refused and comes back, here or to another node.
+//! Requests do not wait for a permit. If none is free, the request is refused and the client retries on any node.
 //!
-//! The first half of a kind's places goes to anybody, so a request usually needs no look-up of its caller. Of the second half
-//! one caller gets a quarter.
+//! The first half of a class's permits is open to everyone, so the caller usually need not be looked up. A single
+//! caller can take at most a quarter of the second half.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -26,24 +26,24 @@ use crate::rate_key::RateKey;
 pub(crate) enum Class {
     Read,
     Write,
-    /// The cluster's own routes: what an operator does about an overload must not fall victim to it.
+    /// Cluster and backup routes. They are separate so that an operator can still act during an overload.
     Admin,
-    /// Long waits by agreement: for a lock, for news.
+    /// Long polls, which wait for a lock or for new events.
     Wait,
     /// Open event streams.
     Stream,
-    /// Open WebSockets. What they ask has places among the writes.
+    /// Open WebSockets. The requests sent over them use write permits.
     Socket,
-    /// A body that did not come with its head. Apart from writes, so that bodies which drip in keep
-    /// out only their like.
+    /// Request bodies that did not arrive with their headers. They are separate from writes, so that slow bodies block
+    /// only other slow bodies.
     Body,
-    /// Files on their way, which may take hours.
+    /// File transfers, which may take hours.
     Upload,
     Download,
 }
 
 impl Class {
-    /// None for what is answered even when the node is overloaded.
+    /// Returns the class of a route, or `None` if the route is served even when the node is overloaded.
     pub(crate) fn of(route: &str, rule: Rule) -> Option<Self> {
         match rule {
             Rule::Probe => None,
@@ -54,7 +54,7 @@ impl Class {
         }
     }
 
-    /// As metrics name it.
+    /// Returns the class's label in metrics.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Read => "reads",
@@ -69,18 +69,18 @@ impl Class {
         }
     }
 
-    /// Completes "too many … on this node".
+    /// Returns the words that complete "too many … on this node".
     fn plural(self) -> &'static str {
         match self {
-            Self::Read => "reads at work",
-            Self::Write => "writes at work",
-            Self::Admin => "administrative requests at work",
-            Self::Wait => "requests that wait",
+            Self::Read => "reads in progress",
+            Self::Write => "writes in progress",
+            Self::Admin => "administrative requests in progress",
+            Self::Wait => "waiting requests",
             Self::Stream => "open streams",
             Self::Socket => "open sockets",
-            Self::Body => "bodies arriving",
-            Self::Upload => "uploads under way",
-            Self::Download => "downloads under way",
+            Self::Body => "request bodies being received",
+            Self::Upload => "uploads in progress",
+            Self::Download => "downloads in progress",
         }
     }
 
@@ -97,16 +97,16 @@ impl Class {
     ];
 }
 
-/// The route itself, or one that goes on from it.
+/// Returns whether `route` is the path `own` or a path below it.
 fn is_below(route: &str, own: &str) -> bool {
     route
         .strip_prefix(own)
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// All places of a node.
+/// A node's permits for all classes.
 pub(crate) struct Places {
-    /// In the order of [`Class::ALL`].
+    /// One pool for each class, in the order of [`Class::ALL`].
     classes: [Seats; Class::ALL.len()],
 }
 
@@ -114,28 +114,29 @@ struct Seats {
     free: Arc<Semaphore>,
     taken: IntGauge,
     refused: IntCounter,
-    /// With no more free places than this, callers are counted.
+    /// Per-caller limits apply once no more than this many permits are free.
     shared: usize,
     counts: Counts,
 }
 
-/// No more entries than there are places. Held for one look-up, never across an await.
+/// The number of shared permits that each caller holds. There are never more entries than permits. The lock is held for
+/// one lookup, never across an await.
 type Counts = Arc<Mutex<HashMap<RateKey, usize>>>;
 
-/// It takes so many callers to fill the shared places.
+/// The minimum number of callers that it takes to use up the shared permits.
 const CALLERS_MIN: usize = 4;
 
-/// A place, held until it is dropped.
+/// A permit for one request, released when it is dropped.
 pub(crate) struct Place {
     _seat: OwnedSemaphorePermit,
     _counted: Gauged,
     caller: Option<(Counts, RateKey)>,
-    /// Of the budget of bodies, for a request that waits with its body.
+    /// The share of the body budget that a request holds while it waits with its body in memory.
     pub(crate) memory: Option<Waiting>,
 }
 
 impl App {
-    /// A place for the caller that the headers name.
+    /// Takes a permit for the caller that the headers identify.
     pub(crate) async fn place(&self, class: Class, headers: &HeaderMap) -> Result<Place, Problem> {
         let caller = match self.places.seats(class).counts_callers() {
             true => known::limited_caller(self, headers).await,
@@ -180,13 +181,13 @@ impl Places {
             Seats {
                 free: Arc::new(Semaphore::new(places)),
                 taken: match class {
-                    // As old as the streams themselves, and on many a chart.
+                    // Streams have their own gauge, which existing dashboards use.
                     Class::Stream => metrics.streams.clone(),
                     _ => metrics.in_flight.with_label_values(&[class.label()]),
                 },
                 refused: metrics.refused.with_label_values(&[class.label()]),
                 shared: match class {
-                    // `files::shares` shares these out.
+                    // `files::shares` applies the per-caller limits for these.
                     Class::Upload | Class::Download => 0,
                     _ => places / 2,
                 },
@@ -200,7 +201,7 @@ impl Places {
         &self.classes[class as usize]
     }
 
-    /// `caller` is none for a caller that may take all places.
+    /// Takes a permit, or fails with 429. `caller` is `None` for a caller that may use all permits.
     pub(crate) fn take(&self, class: Class, caller: Option<&RateKey>) -> Result<Place, Problem> {
         let seats = self.seats(class);
         let caller = caller.filter(|_| seats.counts_callers());
@@ -214,7 +215,7 @@ impl Places {
             if *count >= seats.shared.div_ceil(CALLERS_MIN) {
                 seats.refused.inc();
                 let detail = format!("this caller has too many {} on this node", class.plural());
-                // Otherwise the connections of the refused requests would fill the node instead.
+                // Close the connection, or the connections of refused requests would fill the node instead.
                 let close = HeaderValue::from_static("close");
                 return Err(Problem::new(Kind::Overloaded, detail).with_header(header::CONNECTION, close));
             }
@@ -228,7 +229,7 @@ impl Places {
         })
     }
 
-    /// Refuses what would find no place now, before anything is done for it.
+    /// Fails with 429 if no permit is free, without taking one. This refuses a request before any work is done for it.
     pub(crate) fn look(&self, class: Class) -> Result<(), Problem> {
         let seats = self.seats(class);
         if seats.free.available_permits() > 0 {

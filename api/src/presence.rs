@@ -1,5 +1,5 @@
-//! Who is typing, and who is there. Nodes whisper it to each other; nothing of it is stored, and what is not said again
-//! is over: so it ends by itself when a client or a node dies.
+//! Tracks who is typing and who is online. Nodes exchange this by gossip and do not store it. It expires unless it is
+//! repeated, so it clears by itself when a client or a node dies.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -24,23 +24,23 @@ use crate::push::feeds;
 use crate::replica::{Level, ReadOptions};
 use crate::sse;
 
-/// How often a node says who follows his feed there.
+/// How often a node announces the users who have a feed open on it.
 const SAY_EVERY: Duration = Duration::from_secs(15);
-/// Who was there so long ago is still shown as online.
+/// How long a user stays online after the last announcement.
 const LASTS: Duration = Duration::from_secs(60);
-/// How often it is looked who is there no longer.
+/// How often expired users are removed.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// People who are known to be there: some 100 bytes each. More are shown as offline.
+/// The maximum number of users tracked as present, at about 100 bytes each. Further users are shown as offline.
 const PEOPLE_MAX: usize = 1 << 20;
-/// People that one whisper names: it stays below 64 KiB.
+/// The maximum number of users in one gossip message, which keeps it below 64 KiB.
 const NAMED_MAX: usize = 1000;
-/// Whispers of this node that wait for it itself.
+/// The capacity of the queue through which a node receives its own gossip.
 const OWN_MAX: usize = 1024;
 
-/// People whom one feed may watch.
+/// The maximum number of users whose presence one feed may watch.
 pub(crate) const WATCHED_MAX: usize = 500;
 
-/// In larger rooms nobody is told who is typing.
+/// Typing events are not sent in rooms with more members than this.
 pub(crate) const TYPING_MEMBERS_MAX: u64 = 1000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -52,14 +52,14 @@ pub(crate) enum Whisper {
         typing: bool,
     },
     Here(Vec<Here>),
-    /// Of the node that is about to notify these users.
+    /// Asks which users have a feed open. Sent by the node that is about to send them push notifications.
     WhoFollows(feeds::Question),
     Follow(feeds::Answer),
 }
 
 impl Whisper {
     pub(crate) fn bytes(&self) -> Bytes {
-        Bytes::from(serde_json::to_vec(self).expect("it has only texts and numbers"))
+        Bytes::from(serde_json::to_vec(self).expect("gossip has only strings and numbers"))
     }
 }
 
@@ -69,25 +69,25 @@ pub(crate) struct Here {
     chosen: Option<Chosen>,
 }
 
-/// What somebody says of himself.
+/// The presence state and status that a user has set.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct Chosen {
     state: PresenceState,
     status: Option<String>,
-    /// On the replicated clock: the latest counts.
+    /// The time of the change on the replicated clock. The latest change wins.
     at_ms: u64,
 }
 
 pub(crate) struct Presence {
     known: Mutex<Known>,
-    /// What this node whispers, it hears too.
+    /// The channel that delivers this node's gossip to itself.
     own: broadcast::Sender<Bytes>,
 }
 
 #[derive(Default)]
 struct Known {
     people: HashMap<UserId, Person>,
-    /// Who wants to know of whom, and under which name.
+    /// The watchers of each user.
     watched: HashMap<UserId, Vec<Watcher>>,
     next_watch: u64,
 }
@@ -95,7 +95,7 @@ struct Known {
 struct Person {
     until: Instant,
     chosen: Option<Chosen>,
-    /// As it was last told.
+    /// The presence that was last reported to watchers.
     told: Shown,
 }
 
@@ -119,7 +119,7 @@ impl Person {
     }
 }
 
-/// Somebody follows these people, until it is dropped.
+/// A subscription to the presence of some users. It ends when it is dropped.
 pub(crate) struct Watch {
     presence: Weak<Presence>,
     watch: u64,
@@ -128,7 +128,7 @@ pub(crate) struct Watch {
 }
 
 impl Watch {
-    /// What they are now.
+    /// Returns the current presence of each watched user.
     pub(crate) fn now(&self) -> Vec<Change> {
         let Some(presence) = self.presence.upgrade() else {
             return Vec::new();
@@ -179,21 +179,21 @@ impl Presence {
             .map_or(GONE, |person| person.shown(Instant::now()))
     }
 
-    /// Whether it is known for a while yet that he is there.
+    /// Returns whether the user's presence lasts long enough that it need not be announced again yet.
     fn will_stay(&self, user: UserId) -> bool {
         let known = self.lock();
         let until = known.people.get(&user).map(|person| person.until);
         until.is_some_and(|until| until > Instant::now() + LASTS / 2)
     }
 
-    /// What he says of himself now counts more than what he said before, whatever the clock says.
+    /// Returns the timestamp for a new status. It is later than the user's previous one, even if the clock is behind.
     fn chosen_at_ms(&self, user: UserId, now_ms: u64) -> u64 {
         let known = self.lock();
         let before = known.people.get(&user).and_then(|person| person.chosen.as_ref());
         before.map_or(now_ms, |before| now_ms.max(before.at_ms + 1))
     }
 
-    /// From now on the listener hears of these people.
+    /// Subscribes the listener to the presence changes of these users.
     pub(crate) fn watch(self: &Arc<Self>, listener: UserId, people: Vec<(UserId, String)>) -> Watch {
         let mut known = self.lock();
         let watch = known.next_watch;
@@ -213,7 +213,7 @@ impl Presence {
     }
 }
 
-/// Somebody is there, or no longer, for one who wants to know.
+/// A change in a user's presence, addressed to one listener.
 pub(crate) struct Change {
     listener: UserId,
     name: Arc<str>,
@@ -255,7 +255,7 @@ impl Known {
         self.tell(user, now)
     }
 
-    /// Those who are to hear that he looks otherwise now.
+    /// Returns a change for each watcher if the user's presence differs from what was last reported.
     fn tell(&mut self, user: UserId, now: Instant) -> Vec<Change> {
         let Some(person) = self.people.get_mut(&user) else {
             return Vec::new();
@@ -288,7 +288,7 @@ impl Known {
 impl App {
     fn whisper(&self, whisper: &Whisper) {
         let bytes = whisper.bytes();
-        // Without the task nobody listens.
+        // This fails only if the presence task is not running.
         let _ = self.presence.own.send(bytes.clone());
         self.replica.whisper(bytes);
     }
@@ -302,7 +302,7 @@ impl App {
         });
     }
 
-    /// He follows his feed here, or has said something of himself.
+    /// Announces that the user has a feed open on this node, or has set a status.
     pub(crate) fn say_here(&self, user: UserId, chosen: Option<(PresenceState, Option<String>)>) {
         if chosen.is_none() && self.presence.will_stay(user) {
             return;
@@ -315,7 +315,7 @@ impl App {
         self.whisper(&Whisper::Here(vec![Here { user: user.0, chosen }]));
     }
 
-    /// All who follow their feeds here, with what they have said of themselves.
+    /// Announces all users who have a feed open on this node, with the status that each has set.
     async fn say_who_is_here(&self) {
         let present = match self.inbox.lock().await.as_ref() {
             Some(following) => following.index.present(),
@@ -334,7 +334,7 @@ impl App {
     }
 
     async fn hear_whisper(&self, bytes: &[u8]) {
-        // One of a later build says nothing here.
+        // Ignore messages that this build cannot parse. They come from a newer one.
         let Ok(whisper) = serde_json::from_slice(bytes) else {
             return;
         };
@@ -386,7 +386,7 @@ impl App {
     }
 }
 
-/// The users with these names, for a feed that is to tell their presence. Names that nobody has are passed over.
+/// Looks up the users whose presence a feed will report. Unknown names are skipped.
 pub(crate) async fn find(
     app: &App,
     caller: &Caller,
@@ -395,7 +395,7 @@ pub(crate) async fn find(
 ) -> Result<Vec<(UserId, String)>, Problem> {
     if names.len() > WATCHED_MAX {
         return Err(Problem::bad_request(format!(
-            "presence names at most {WATCHED_MAX} users"
+            "presence can name at most {WATCHED_MAX} users"
         )));
     }
     names.iter().try_for_each(|name| checks::name("presence", name))?;
@@ -418,7 +418,7 @@ pub(crate) async fn find(
     Ok(found)
 }
 
-/// Hears what is whispered, and says who is here, for as long as the node serves.
+/// Handles gossip and announces this node's users until the node shuts down.
 pub(crate) async fn run(app: Weak<App>) {
     let Some(first) = app.upgrade() else { return };
     let (mut others, mut own) = (first.replica.whispers(), first.presence.own.subscribe());
@@ -436,7 +436,7 @@ pub(crate) async fn run(app: Weak<App>) {
         let Some(app) = app.upgrade() else { return };
         match heard {
             Some(Ok(bytes)) => app.hear_whisper(&bytes).await,
-            // Some was missed: it would have been worth nothing in a minute.
+            // Missed gossip is harmless, because it would have expired within a minute.
             Some(Err(RecvError::Lagged(_))) => {}
             Some(Err(RecvError::Closed)) => return,
             None => {
@@ -486,7 +486,7 @@ mod tests {
             states(known.is_here(here(ANN, None), begun)),
             [(BOB, PresenceState::Online)]
         );
-        assert!(known.is_here(here(ANN, None), begun).is_empty(), "he knows");
+        assert!(known.is_here(here(ANN, None), begun).is_empty(), "no change");
         assert!(known.sweep(begun + LASTS / 2).is_empty());
         assert_eq!(states(known.sweep(begun + LASTS)), [(BOB, PresenceState::Offline)]);
         assert!(known.people.is_empty());

@@ -1,4 +1,4 @@
-//! Errors as the contract writes them: RFC 9457 with `code`, `request_id`, `retryable`, `outcome`.
+//! Error responses: RFC 9457 problem details, extended with `code`, `request_id`, `retryable` and `outcome`.
 
 use std::fmt::{self, Write};
 
@@ -14,7 +14,8 @@ use serde_json::value::RawValue;
 use crate::header_names::{IDEMPOTENCY_REPLAYED, X_POSITION};
 use crate::replica::{AdminError, ReplicaError};
 
-/// What programs branch on. The order is that of the contract's checks.
+/// The kind of an error, which determines its status and code. The variants are in the order in which the API checks
+/// for them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
     NoRoute,
@@ -24,9 +25,9 @@ pub(crate) enum Kind {
     BadRequest,
     /// 408: the body did not arrive in time.
     BodyTimeout,
-    /// What apply or query refused.
+    /// The state machine refused a command or a query.
     Refused(Code),
-    /// 416: the range begins behind the end of the file.
+    /// 416: the range starts after the end of the file.
     RangeNotSatisfiable,
     Overloaded,
     NoLeader,
@@ -34,12 +35,12 @@ pub(crate) enum Kind {
     ShuttingDown,
     CommitUnknown,
     DiskFull,
-    /// A defect of this node.
+    /// A bug or fault in this node.
     Internal,
 }
 
 impl Kind {
-    /// All of them, in the same order.
+    /// All kinds, in declaration order.
     pub(crate) const ALL: [Kind; 30] = [
         Kind::NoRoute,
         Kind::MethodNotAllowed,
@@ -85,7 +86,7 @@ impl Kind {
         self.row().2
     }
 
-    /// Status, `code`, title, and whether the same request may succeed later.
+    /// Returns the status, the `code`, the title, and whether the same request may succeed later.
     fn row(self) -> (StatusCode, &'static str, &'static str, bool) {
         use StatusCode as S;
         match self {
@@ -161,23 +162,23 @@ fn refusal(code: Code) -> (StatusCode, &'static str, &'static str, bool) {
     }
 }
 
-/// `code`, as answers have it.
+/// Returns the `code` string that error responses use for a refusal.
 pub fn code_name(code: Code) -> &'static str {
     Kind::Refused(code).code()
 }
 
-/// An answer that is not the one asked for. Boxed where it travels: it is the rare case.
+/// An error response or a redirect. Large details are boxed, because errors are the rare case.
 #[derive(Debug, Clone)]
 pub(crate) struct Problem {
     kind: Kind,
     detail: String,
-    /// 307: no body, only `Location`.
+    /// Whether this is a 307 redirect, which has a `Location` header and no body.
     redirect: bool,
     outcome_unknown: bool,
     headers: Vec<(HeaderName, HeaderValue)>,
-    /// With 410: the oldest position that this node can go on from.
+    /// For 410, the oldest position from which this node can resume.
     oldest: Option<String>,
-    /// With 409 `lock_held`: who is in the way.
+    /// For 409 `lock_held`, the holders and waiters of the lock.
     held: Option<Box<HeldBy>>,
 }
 
@@ -189,10 +190,11 @@ pub(crate) struct HeldBy {
     pub(crate) queue: Vec<QueuedWaiter>,
 }
 
-/// A detail may quote what the caller sent; longer ones are cut, so that an error stays small.
+/// The maximum length of a detail. A detail may quote the caller's input, so it is truncated to keep errors small.
 const DETAIL_BYTES_MAX: usize = 512;
 
-/// Formats no more than a detail keeps. Quoted with escapes, a string of a body can be six times as long as the body.
+/// Formats a detail and stops at the maximum length. Once escaped, a string from a body can be six times as long as the
+/// body.
 pub(crate) fn cut(detail: impl fmt::Display) -> String {
     struct Cut(String);
 
@@ -211,7 +213,8 @@ pub(crate) fn cut(detail: impl fmt::Display) -> String {
     out.0
 }
 
-/// A name that a caller gave to a field or parameter, if it looks like one. Anything else may be a misplaced secret.
+/// Returns a caller-supplied field or parameter name if it is safe to quote, or else `…`. Text that does not look like
+/// a name may be a misplaced secret.
 pub(crate) fn quotable(name: &str) -> &str {
     let is_plain = name
         .bytes()
@@ -219,7 +222,7 @@ pub(crate) fn quotable(name: &str) -> &str {
     if is_plain && name.len() <= 24 { name } else { "…" }
 }
 
-/// Seconds. Failover takes a fraction of one, and a queue drains as fast.
+/// The default `Retry-After` in seconds. A failover takes less than a second, and so does draining a queue.
 const RETRY_AFTER_S: u64 = 1;
 
 impl Problem {
@@ -268,7 +271,7 @@ impl Problem {
         Self::new(Kind::Refused(rejection.code), rejection.detail)
     }
 
-    /// A defect of this node. A write may have been applied by then.
+    /// Creates an internal error. `outcome_unknown` says whether a write may already have been applied.
     pub(crate) fn internal(detail: impl Into<String>, outcome_unknown: bool) -> Self {
         Self {
             outcome_unknown,
@@ -276,7 +279,7 @@ impl Problem {
         }
     }
 
-    /// Why the replica did not answer. A read has no outcome to be unknown: it is asked again.
+    /// Converts a replica error. A read has no outcome that could be unknown, so it gets a retryable 503 instead.
     pub(crate) fn from_replica(error: ReplicaError, is_read: bool, path_and_query: &str) -> Self {
         let detail = error.to_string();
         match error {
@@ -288,7 +291,7 @@ impl Problem {
                         ..Self::new(Kind::NotReady, detail)
                     }
                     .with_header(header::LOCATION, location),
-                    Err(_) => Self::new(Kind::NoLeader, "the leader's address cannot be written in a header"),
+                    Err(_) => Self::new(Kind::NoLeader, "the leader's address is not a valid header value"),
                 }
             }
             ReplicaError::NoLeader => Self::new(Kind::NoLeader, detail),
@@ -302,7 +305,7 @@ impl Problem {
         }
     }
 
-    /// Why a change of the cluster was not begun, or a question about it not answered.
+    /// Converts the error of a cluster change or a cluster query.
     pub(crate) fn from_admin(error: AdminError, is_read: bool, path_and_query: &str) -> Self {
         let (code, detail) = match error {
             AdminError::NotFound(detail) => (Code::NotFound, detail),
@@ -319,7 +322,7 @@ impl Problem {
         self
     }
 
-    /// Begins the detail with the part of the request that it is about.
+    /// Prefixes the detail with the part of the request that caused the error.
     pub(crate) fn about(mut self, part: &str) -> Self {
         self.detail = format!("{part}: {}", self.detail);
         self
@@ -341,24 +344,24 @@ impl Problem {
         self
     }
 
-    /// The write was proposed, and this is no answer to it.
+    /// Marks the outcome as unknown. Use this if the write was proposed and this error is not its result.
     pub(crate) fn with_outcome_unknown(mut self) -> Self {
         self.outcome_unknown = true;
         self
     }
 
-    /// The write may have been applied.
+    /// Returns whether the write may have been applied.
     pub(crate) fn is_outcome_unknown(&self) -> bool {
         self.outcome_unknown
     }
 
-    /// The state in which it was refused, where a header says it.
+    /// Returns the position at which the request was refused, if the headers include one.
     pub(crate) fn position(&self) -> Option<Position> {
         let header = self.headers.iter().find(|(name, _)| name == X_POSITION)?;
         header.1.to_str().ok()?.parse().ok()
     }
 
-    /// Why apply, a query or this node refused it; none if it failed for another reason.
+    /// Returns the code if the state machine or this node refused the request, or `None` for other errors.
     pub(crate) fn refused_for(&self) -> Option<Code> {
         match self.kind {
             Kind::Refused(code) => Some(code),
@@ -375,7 +378,7 @@ impl Problem {
         self.kind.row().1
     }
 
-    /// The node cannot answer as freshly as it was asked to.
+    /// Returns whether the node could not provide data as fresh as the request demanded.
     pub(crate) fn is_not_fresh(&self) -> bool {
         matches!(self.kind, Kind::NoLeader | Kind::NotReady) && !self.redirect
     }
@@ -388,7 +391,7 @@ impl Problem {
         self.kind == Kind::Refused(Code::PositionExpired)
     }
 
-    /// As it goes out, in whatever it is wrapped.
+    /// Returns the wire form that HTTP responses and WebSocket frames share.
     fn written(&mut self, request_id: &str) -> quorate_client::wire::Problem {
         let (status, code, title, retryable) = self.kind.row();
         quorate_client::wire::Problem {
@@ -403,7 +406,7 @@ impl Problem {
         }
     }
 
-    /// On a socket, where what headers say stands beside the problem.
+    /// Converts the error for a WebSocket. Values that HTTP sends in headers become fields.
     pub(crate) fn into_answer(mut self, request_id: &str) -> Said {
         let header = |wanted: HeaderName| self.headers.iter().find(|(name, _)| *name == wanted);
         let retry_after_s: Option<u64> =
@@ -440,7 +443,7 @@ impl Problem {
             response
         };
         if self.kind == Kind::BodyTimeout {
-            // The rest of the body may still come; nothing more can be read on this connection.
+            // The rest of the body may still arrive, so the connection cannot be reused.
             response
                 .headers_mut()
                 .insert(header::CONNECTION, HeaderValue::from_static("close"));
@@ -459,15 +462,15 @@ impl Problem {
     }
 }
 
-/// What a socket says of a problem.
+/// An error as it is reported on a WebSocket.
 pub(crate) struct Said {
     pub(crate) problem: SocketProblem,
-    /// The state in which it was refused.
+    /// The position at which the request was refused.
     pub(crate) position: Option<String>,
     pub(crate) replayed: bool,
 }
 
-/// As it goes out.
+/// The body of an error response (RFC 9457).
 #[derive(serde::Serialize, schemars::JsonSchema)]
 #[schemars(rename = "Problem")]
 pub(crate) struct Written {

@@ -1,16 +1,16 @@
-//! Who is counted together where requests are limited by caller.
+//! The key by which per-caller limits group requests.
 
 use std::net::IpAddr;
 
 use quorate_state_machine::UserId;
 
-/// Whose bucket a request is counted in.
+/// The bucket in which a request is counted.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum RateKey {
     User(UserId),
-    /// All who name nobody properly: they are refused later, and must not get a bucket for each
-    /// slip, or each token, that they invent.
+    /// All unauthenticated callers. They are refused later, and must not get a new bucket for each invalid name or
+    /// token that they send.
     Nobody,
-    /// Those of them at one address, for bodies that come slowly.
+    /// The unauthenticated callers at one address. Used to limit slow request bodies.
     Address(IpAddr),
 }

@@ -1,7 +1,6 @@
-//! How often a caller may ask: a token bucket each (GCRA), in a table that does not grow.
+//! Rate limiting with one token bucket (GCRA) per key, in a table of bounded size.
 //!
-//! [`RateLimiter`] knows nothing of users: whatever should not happen too often under one key takes
-//! one of them, requests by user as well as attempts by address.
+//! [`RateLimiter`] is generic over the key, so it can limit requests by user as well as attempts by address.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -17,20 +16,20 @@ use governor::state::keyed::ShrinkableKeyedStateStore;
 use governor::{NotUntil, Quota, RateLimiter as Gcra};
 use http::header::{HeaderName, HeaderValue};
 
-/// Keys with a bucket of their own: at most some 200 bytes each, so 10 MB a table. Beyond it, full
-/// buckets are dropped (they say no more than none does); if that makes no room, keys that are not
-/// in the table share one bucket. So a flood of invented names slows down newcomers, and nobody who
-/// was there before.
+/// The maximum number of keys with their own bucket. At up to 200 bytes each, a table takes about 10 MB.
+///
+/// At this limit, full buckets are dropped, because a full bucket is equivalent to a new one. If that frees no space,
+/// new keys share one bucket. So a flood of invented names slows down new keys, but not existing ones.
 const KEYS_MAX: usize = 50_000;
-/// Below so many keys nothing is swept.
+/// The table is not swept while it has fewer keys than this.
 const KEYS_KEPT: usize = 1024;
-/// How often a table is swept at most while it is full: a sweep looks at all of it, in about 1 ms.
+/// The minimum interval between sweeps of a full table. A sweep scans the whole table, which takes about 1 ms.
 const SWEEP_EVERY: Duration = Duration::from_secs(1);
 
 pub(crate) const RATE_LIMIT: HeaderName = HeaderName::from_static("ratelimit");
 pub(crate) const RATE_LIMIT_POLICY: HeaderName = HeaderName::from_static("ratelimit-policy");
 
-/// How many may come: `per_s` in the long run, `burst` at once.
+/// A rate limit: `per_s` requests per second on average, and up to `burst` at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Rate {
     pub(crate) per_s: NonZeroU32,
@@ -38,36 +37,36 @@ pub(crate) struct Rate {
 }
 
 impl Rate {
-    /// Whole seconds in which so many tokens come back.
+    /// Returns the seconds that it takes to refill this many tokens, rounded up.
     fn seconds_for(self, tokens: u32) -> u64 {
         u64::from(tokens).div_ceil(u64::from(self.per_s.get()))
     }
 }
 
-/// What a bucket said of one request.
+/// The result of checking one request against its bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Verdict {
     rate: Rate,
-    /// How many more may come at once.
+    /// The number of further requests that are allowed immediately.
     pub(crate) remaining: u32,
-    /// Refused, and after this long one may come again.
+    /// How long to wait before retrying. `None` if the request is allowed.
     pub(crate) wait: Option<Duration>,
 }
 
 impl Verdict {
-    /// Whole seconds for `Retry-After`: rounded up, so that who keeps to it is served.
+    /// Returns the seconds for `Retry-After`, rounded up so that a client that waits this long is served.
     pub(crate) fn retry_after_s(&self) -> Option<u64> {
         self.wait.map(|wait| whole_seconds(wait).max(1))
     }
 
-    /// `RateLimit-Policy` and `RateLimit`, as draft-ietf-httpapi-ratelimit-headers has them: the
-    /// burst and the seconds in which an empty bucket is full, then what is left and the seconds
-    /// until it is full again.
+    /// Returns the headers defined by draft-ietf-httpapi-ratelimit-headers. `RateLimit-Policy` has the burst and the
+    /// seconds that an empty bucket takes to refill. `RateLimit` has the remaining tokens and the seconds until the
+    /// bucket is full.
     pub(crate) fn headers(&self, policy: &str) -> [(HeaderName, HeaderValue); 2] {
         let Rate { burst, .. } = self.rate;
         let window = self.rate.seconds_for(burst.get());
         let reset = self.rate.seconds_for(burst.get() - self.remaining.min(burst.get()));
-        let header = |text: String| HeaderValue::try_from(text).expect("a policy is a word, the rest digits");
+        let header = |text: String| HeaderValue::try_from(text).expect("the policy name and numbers are ASCII");
         [
             (RATE_LIMIT_POLICY, header(format!("\"{policy}\";q={burst};w={window}"))),
             (
@@ -78,10 +77,10 @@ impl Verdict {
     }
 }
 
-/// Those who are refused together are told to come back over so many seconds, not all at the same moment.
+/// The range of the jitter in `Retry-After`, so that clients that are refused together do not all retry together.
 const SPREAD_S: u64 = 4;
 
-/// Seconds for `Retry-After`: at least so many.
+/// Returns the seconds for `Retry-After`: `least` plus random jitter.
 pub(crate) fn spread_s(least: u64) -> u64 {
     least + rand::random_range(0..SPREAD_S)
 }
@@ -90,12 +89,12 @@ fn whole_seconds(time: Duration) -> u64 {
     time.as_secs() + u64::from(time.subsec_nanos() > 0)
 }
 
-/// One bucket for each key.
+/// A rate limiter with one bucket for each key.
 pub(crate) struct RateLimiter<K: Hash + Eq + Clone, C: Clock = DefaultClock> {
     rate: Rate,
     keys_max: usize,
     gcra: Gcra<K, Table<K>, C, StateInformationMiddleware>,
-    /// When to sweep next; held for a few instructions or for the sweep, never across an await.
+    /// The schedule of the next sweep. The lock is held briefly or for one sweep, never across an await.
     sweep: Mutex<Sweep<C::Instant>>,
 }
 
@@ -130,12 +129,12 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
         self.verdict(self.gcra.check_key(key))
     }
 
-    /// Takes so many further tokens for a request that has taken one already: all or none, and never more than a
-    /// full bucket has. None: there is nothing to take.
+    /// Takes `more` tokens for a request that has already taken one. Takes all of them or none, and caps the total at
+    /// the burst size. Returns `None` if there is nothing to take.
     pub(crate) fn check_more(&self, key: &K, more: u32) -> Option<Verdict> {
         let more = NonZeroU32::new(more.min(self.rate.burst.get() - 1))?;
         let mut verdict = self.verdict(self.gcra.check_key_n(key, more).ok()?);
-        // The next attempt takes its first token again.
+        // A retry must take its first token again, so add the time to refill that one.
         let one = Duration::from_secs(1) / self.rate.per_s.get();
         verdict.wait = verdict.wait.map(|wait| wait + one);
         Some(verdict)
@@ -156,7 +155,7 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
         }
     }
 
-    /// Whenever the table has doubled, so that a sweep costs each new key little.
+    /// Drops the full buckets whenever the table has doubled in size, which keeps the amortized cost per key low.
     fn sweep_if_due(&self) {
         let keys = self.gcra.len();
         let mut sweep = self.sweep.lock().expect("nothing panics while it holds the lock");
@@ -173,7 +172,7 @@ impl<K: Hash + Eq + Clone, C: Clock> RateLimiter<K, C> {
     }
 }
 
-/// The buckets. A lock held for one look-up is enough: what is limited takes longer than that.
+/// The buckets of all keys. One lock is enough, because a lookup is much faster than the work that is being limited.
 struct Table<K> {
     keys_max: usize,
     buckets: Mutex<Buckets<K>>,
@@ -181,7 +180,7 @@ struct Table<K> {
 
 struct Buckets<K> {
     own: HashMap<K, Nanos>,
-    /// Of the keys for which there was no room.
+    /// The bucket shared by the keys that did not fit in the table.
     shared: Option<Nanos>,
 }
 
@@ -276,7 +275,7 @@ mod tests {
         assert_eq!(refused.wait, Some(Duration::from_millis(300)));
         assert_eq!(refused.retry_after_s(), Some(1));
         assert_eq!(text(refused), "\"user\";q=3;w=2 \"user\";r=0;t=2");
-        assert_eq!(limiter.check(&"bob").remaining, 2, "each has his own");
+        assert_eq!(limiter.check(&"bob").remaining, 2, "each key has its own bucket");
         clock.advance(Duration::from_millis(300));
         assert_eq!(limiter.check(&"ann").wait, None);
         assert!(limiter.check(&"ann").wait.is_some());
@@ -316,11 +315,11 @@ mod tests {
         for key in 0..3 {
             assert_eq!(limiter.check(&key).remaining, 1);
         }
-        // No bucket is full again yet.
+        // No bucket has refilled yet, so none can be dropped.
         assert_eq!(limiter.check(&3).remaining, 1);
         assert_eq!(limiter.check(&4).remaining, 0, "3 and 4 share one");
         assert!(limiter.check(&5).wait.is_some());
-        assert_eq!(limiter.check(&0).remaining, 0, "who was there keeps his own");
+        assert_eq!(limiter.check(&0).remaining, 0, "an existing key keeps its bucket");
         assert_eq!(limiter.gcra.len(), 3);
         clock.advance(Duration::from_secs(10));
         assert_eq!(limiter.check(&6).remaining, 1);

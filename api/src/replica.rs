@@ -1,5 +1,5 @@
-//! The one boundary between HTTP and the cluster. `raft-node` implements [`Replica`]; the tests of
-//! this crate use a single-node one in memory.
+//! The only interface between the HTTP layer and the cluster. `raft-node` implements [`Replica`]. This crate's tests
+//! use an in-memory, single-node implementation.
 
 use std::sync::Arc;
 use std::sync::LazyLock;
@@ -18,106 +18,111 @@ use crate::file_store::SharedFileStore;
 pub type SharedReplica = Arc<dyn Replica>;
 
 pub trait Replica: Send + Sync + 'static {
-    /// Proposes the command, on this node if it leads, else on the leader (forwarded once).
-    /// An `Ok` was committed and applied on a majority's disks; its `Outcome` may hold a refusal.
+    /// Proposes the command. If this node is not the leader, it forwards the command to the leader once. `Ok` means
+    /// that the command was committed on a majority's disks and applied. Its `Outcome` may still be a refusal.
     fn write(&self, envelope: Envelope, options: WriteOptions) -> BoxFuture<'_, Result<Written, ReplicaError>>;
 
-    /// Puts the question to this node's state, at the asked level; the answer is then in it. Callers use `ask`.
+    /// Runs the query against this node's state at the requested level. The result is stored in `question`. Callers
+    /// should use `ask`.
     fn read<'a>(
         &'a self,
         question: &'a mut dyn Question,
         options: ReadOptions,
     ) -> BoxFuture<'a, Result<(), ReplicaError>>;
 
-    /// Changes whenever something about the topic may have changed on this node. Hints only: whoever
-    /// waits asks the state for what it was, so nothing is lost when a hint is coalesced. It holds the
-    /// store's revision after the last such change, which a read that begins now reflects; at first any
-    /// earlier one, or 0.
+    /// Returns a channel that is updated whenever the topic may have changed on this node.
+    ///
+    /// Updates are only hints. The receiver queries the state for the actual change, so nothing is lost when hints are
+    /// coalesced. The value is the store's revision after the latest such change, and a read that starts afterwards
+    /// reflects it. The initial value may be any earlier revision, or 0.
     fn watch(&self, topic: Topic) -> watch::Receiver<u64>;
 
-    /// What this node knows of itself and its leader, without IO: cheap enough for every answer.
+    /// Returns the status of this node and its leader. It does no IO, so it is cheap enough to call for every response.
     fn status(&self) -> NodeStatus;
 
-    /// Whether a node writes down who does what. By default none does.
+    /// Returns whether auditing is enabled. The default is false.
     fn is_audited(&self) -> bool {
         false
     }
 
-    /// Whether any user has a device to be notified at. By default nobody has, and no notifications are sent.
+    /// Returns whether any user has a device registered for notifications. The default is false, so none are sent.
     fn has_devices(&self) -> bool {
         false
     }
 
-    /// Whether there is an outgoing hook. By default there is none, and nothing is posted.
+    /// Returns whether any outgoing hook exists. The default is false, so no hook is called.
     fn has_hooks(&self) -> bool {
         false
     }
 
-    /// This node's search index. By default it has none.
+    /// Returns this node's search index. By default there is none.
     fn search(&self) -> Option<Search> {
         None
     }
 
-    /// Where clients reach the nodes of the cluster, as this node knows them. By default none.
+    /// Returns the client URLs of the cluster's nodes, as far as this node knows them. The default is empty.
     fn client_urls(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// Whether the leader is known and this node has applied what was committed when it was asked; if not, why.
+    /// Returns `Ok` if the leader is known and this node has applied all that was committed when it asked the leader.
+    /// Otherwise returns the reason.
     fn readiness(&self) -> Result<(), String>;
 
-    /// The cluster as this node sees it; asks the other nodes for their part, within the deadline.
+    /// Returns the cluster as this node sees it. Asks the other nodes for their status, within the deadline.
     fn cluster(&self, deadline: Instant) -> BoxFuture<'_, ClusterStatus>;
 
-    /// Why this member is not current: it is behind, or it is refused. It is as new as the last call of
-    /// [`Self::cluster`], and needs no IO. By default nothing is known.
+    /// Returns why this member is not up to date: it is lagging, or it is being refused. The result dates from the last
+    /// call of [`Self::cluster`] and needs no IO. The default is `None`.
     fn node_problem(&self, _id: u64) -> Option<String> {
         None
     }
 
-    /// Begins to add a node, or to put it in the place of another. Done by the leader, which any node
-    /// asks; the progress is in [`ClusterStatus::changes`]. Asking again for what is under way or done
-    /// answers the same.
+    /// Starts adding a node or replacing one. Any node forwards this to the leader. Progress is reported in
+    /// [`ClusterStatus::changes`]. Repeating a request for a change that is in progress or done returns the same
+    /// change.
     fn add_node(&self, node: NewNode, deadline: Instant) -> BoxFuture<'_, Result<Change, AdminError>>;
 
     /// Removes a node, and returns when the removal is committed.
     fn remove_node(&self, id: u64, deadline: Instant) -> BoxFuture<'_, Result<(), AdminError>>;
 
-    /// Hands leadership to a voter (none: to the one whose log is furthest), and returns the new leader.
+    /// Transfers leadership to a voter and returns the new leader. If `to` is `None`, picks the voter with the most
+    /// complete log.
     fn transfer(&self, to: Option<u64>, deadline: Instant) -> BoxFuture<'_, Result<u64, AdminError>>;
 
-    /// Begins to take a snapshot on this node and to purge the log that it covers.
+    /// Starts taking a snapshot on this node and purging the log that it covers.
     fn take_snapshot(&self) -> BoxFuture<'_, Result<(), AdminError>>;
 
-    /// Has every node hash its state at one entry of the log, and compares.
+    /// Makes every node hash its state at the same log entry, and compares the hashes.
     fn verify(&self, deadline: Instant) -> BoxFuture<'_, Result<Verification, AdminError>>;
 
-    /// Holds this node's state as it is now, as new as `level` asks for, so that it can be copied away in pieces.
+    /// Holds a copy of this node's current state, as fresh as `level` requires, so that it can be downloaded in pieces.
     fn begin_backup(&self, level: Level, deadline: Instant) -> BoxFuture<'_, Result<Backup, AdminError>>;
 
-    /// A piece of a state that is held, counted from 1. `NotFound`: it is not held any more, or has no such piece.
+    /// Returns one piece of a backup, numbered from 1. Fails with `NotFound` if the backup has been released or has no
+    /// such piece.
     fn read_backup<'a>(&'a self, id: &'a str, piece: u64) -> BoxFuture<'a, Result<Bytes, AdminError>>;
 
-    /// Where the bytes of files lie. By default there is no such place, and no file can be uploaded.
+    /// Returns the store for file contents. By default there is none, and files cannot be uploaded.
     fn files(&self) -> Option<SharedFileStore> {
         None
     }
 
-    /// Tells all other nodes something that is worth nothing a minute later: it is not stored, and may be lost.
+    /// Sends short-lived gossip to all other nodes. It is not stored and may be lost.
     fn whisper(&self, _news: Bytes) {}
 
-    /// What others whisper. By default nobody does.
+    /// Subscribes to the gossip of other nodes. By default none arrives.
     fn whispers(&self) -> broadcast::Receiver<Bytes> {
         static NOBODY: LazyLock<broadcast::Sender<Bytes>> = LazyLock::new(|| broadcast::channel(1).0);
         NOBODY.subscribe()
     }
 
-    /// Ends when the node begins to shut down: streams end then.
+    /// Returns a future that completes when the node starts to shut down. Streams close at that point.
     fn shutting_down(&self) -> BoxFuture<'static, ()>;
 }
 
 impl dyn Replica {
-    /// Answers from this node's state, at the asked level.
+    /// Runs a query against this node's state at the requested level.
     pub async fn ask<Q: Ask>(
         &self,
         caller: Caller,
@@ -132,7 +137,7 @@ impl dyn Replica {
         self.read(&mut asked, options).await?;
         Ok(asked
             .into_answered()
-            .expect("a replica that says Ok has put the question to a state"))
+            .expect("the replica has run the query if it returned Ok"))
     }
 }
 
@@ -143,18 +148,18 @@ pub struct NewNode {
     pub client_url: String,
     /// `host:port`
     pub peer_addr: String,
-    /// The voter that it takes the place of, in one change.
+    /// The voter that this node replaces, in a single membership change.
     pub replaces: Option<u64>,
 }
 
-/// A change of the membership that is under way, or that has lately ended.
+/// A membership change that is in progress or has recently finished.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Change {
     pub kind: ChangeKind,
     pub node: u64,
     pub replaces: Option<u64>,
     pub step: ChangeStep,
-    /// In words: what it waits for, how far it is, or why it failed.
+    /// A human-readable description of what the change is waiting for, its progress, or why it failed.
     pub detail: String,
 }
 
@@ -169,16 +174,15 @@ pub enum ChangeKind {
 pub enum ChangeStep {
     /// The leader cannot reach the node yet.
     Contacting,
-    /// It is a learner that receives the log or a snapshot.
+    /// The node is a learner and is receiving the log or a snapshot.
     CatchingUp,
-    /// It has caught up; the change of voters is in the log and not committed yet.
+    /// The node has caught up. The change of voters is in the log but not committed yet.
     Promoting,
     Done,
     Failed,
 }
 
-/// Why a change of the cluster was not begun. Nothing has changed, except after `Replica`'s
-/// `CommitUnknown`.
+/// Why a cluster change was not started. Nothing has changed, unless the error is `ReplicaError::CommitUnknown`.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
     /// 404: no such node.
@@ -190,8 +194,8 @@ pub enum AdminError {
     /// 409 `conflict`: another change is under way, or the cluster would lose its quorum.
     #[error("{0}")]
     Conflict(String),
-    /// 422 `invalid`: an id that was removed, a node to replace that does not exist, a store that
-    /// belongs to another cluster.
+    /// 422 `invalid`: the id belongs to a removed node, the node to replace does not exist, or the store belongs to
+    /// another cluster.
     #[error("{0}")]
     Invalid(String),
     #[error(transparent)]
@@ -201,23 +205,23 @@ pub enum AdminError {
 /// The hashes of all nodes' states after one entry of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Verification {
-    /// Log index of that entry.
+    /// The log index at which the states were hashed.
     pub index: u64,
     pub revision: u64,
-    /// By id.
+    /// The hash of each node, sorted by node id.
     pub nodes: Vec<NodeHash>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeHash {
     pub id: u64,
-    /// The hash, or in words why there is none.
+    /// The hash, or the reason why the node provided none.
     pub hash: Result<u128, String>,
-    /// It has a hash, and that is not the one that most nodes have.
+    /// Whether the node has a hash that differs from the most common one.
     pub differs: bool,
 }
 
-/// A state that a node holds for whoever copies it away. Its files, one after the other, are cut into pieces.
+/// A copy of the state that a node holds for download. Its files are concatenated and split into pieces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backup {
     pub id: String,
@@ -226,9 +230,9 @@ pub struct Backup {
     pub cluster_id: String,
     /// The cluster version.
     pub version: u32,
-    /// All that happened up to here is in it, and perhaps more.
+    /// The backup contains all changes up to this position, and possibly later ones.
     pub position: Position,
-    /// Of each piece but the last one.
+    /// The size of every piece except the last.
     pub piece_bytes: u64,
     pub pieces: u64,
     pub files: Vec<BackupFile>,
@@ -243,24 +247,24 @@ pub struct BackupFile {
 #[derive(Debug, Clone, Copy)]
 pub struct WriteOptions {
     pub deadline: Instant,
-    /// `?redirect=true`: a follower answers [`ReplicaError::Redirect`] instead of forwarding.
+    /// Set by `?redirect=true`. A follower then returns [`ReplicaError::Redirect`] instead of forwarding the write.
     pub redirect: bool,
 }
 
 #[derive(Debug, Clone)]
 pub struct Written {
     pub outcome: Outcome,
-    /// The state that the answer reflects.
+    /// The position of the state that the response reflects.
     pub position: Position,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
     Linearizable,
-    /// The node's own state, which never shows less than it has shown.
+    /// Reads the node's own state, which is never older than a state that the node has served before.
     Local,
-    /// The same also while a node that was killed does not know yet whether it had shown more: for what must be answered
-    /// without a quorum, and tells nothing of rooms and messages.
+    /// Like `Local`, but does not wait for a node to recover after a crash, so the state may be older than one it
+    /// served before. Use it only for reads that must work without a quorum and reveal nothing about rooms or messages.
     Present,
 }
 
@@ -268,40 +272,40 @@ pub enum Level {
 pub struct ReadOptions {
     pub deadline: Instant,
     pub level: Level,
-    /// `X-Quorate-Min-Position`: wait until this node reflects it.
+    /// The position that this node must reach before it reads, from `X-Quorate-Min-Position`.
     pub min_position: Option<Position>,
 }
 
-/// Why there is no answer. Each says whether the write may have happened.
+/// Why the replica returned no result. The variant determines whether a write may have been applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ReplicaError {
-    /// 307 to the leader's client URL; never proposed.
+    /// 307: redirect to the leader's client URL. The write was not proposed.
     #[error("the leader is at {client_url}")]
     Redirect { client_url: String },
-    /// 503, certainly never proposed.
+    /// 503. The write was not proposed.
     #[error("no leader is known")]
     NoLeader,
-    /// 503, certainly never proposed: not caught up, still starting, or behind the asked position.
+    /// 503: the node is catching up, still starting, or behind the requested position. The write was not proposed.
     #[error("this node is not ready: {0}")]
     NotReady(String),
-    /// 503, certainly never proposed.
+    /// 503. The write was not proposed.
     #[error("this node is shutting down")]
     ShuttingDown,
-    /// 429, certainly never proposed: a queue is full.
+    /// 429: a queue is full. The write was not proposed.
     #[error("overloaded: {0}")]
     Overloaded(String),
-    /// 507, certainly never proposed.
+    /// 507. The write was not proposed.
     #[error("the disk is full")]
     DiskFull,
     /// 410: the position belongs to another epoch.
-    #[error("the position is of another epoch of this store")]
+    #[error("the position belongs to another epoch of this store")]
     PositionExpired,
-    /// 504: proposed or forwarded; it may have been applied or not.
+    /// 504: the write was proposed or forwarded, and may or may not have been applied.
     #[error("the outcome is not known: {0}")]
     CommitUnknown(String),
 }
 
-/// What every answer's headers say.
+/// The status of a node, as reported in the headers of every response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeStatus {
     pub node: u64,
@@ -309,13 +313,13 @@ pub struct NodeStatus {
     pub term: u64,
     /// Raft state of this node.
     pub state: RaftState,
-    /// The state that this node holds now.
+    /// The position of this node's current state.
     pub position: Position,
-    /// The replicated clock as this node reckons it now: where it stood when something was last applied, and
-    /// the time since by the node's own clock. Time without a leader is counted here and not there, so what is
-    /// left of a ttl is never shown longer for it.
+    /// This node's estimate of the replicated clock: its value at the last apply, plus the local time since then. The
+    /// estimate includes time without a leader, which the replicated clock does not count. So such time can make a
+    /// remaining ttl look shorter, but never longer.
     pub elapsed_ms: u64,
-    /// This run of this node: who waits here is gone when it ends.
+    /// The identity of this run of this node. Waiters that are registered under it are gone when the process exits.
     pub home: Home,
 }
 
@@ -338,7 +342,8 @@ pub struct ClusterStatus {
     pub term: u64,
     /// How many more voters may fail before writes stop.
     pub failures_tolerated: u64,
-    /// Under way, and those that have lately ended; as the leader knows them, so none without one.
+    /// The changes that are in progress or have recently finished. They come from the leader, so the list is empty if
+    /// there is no leader.
     pub changes: Vec<Change>,
 }
 

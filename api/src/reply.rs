@@ -1,4 +1,4 @@
-//! Answers that are not errors.
+//! Builds successful responses.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -13,15 +13,16 @@ use crate::json::Object;
 use crate::message;
 use crate::problem::Problem;
 
-/// Most answers about one thing fit without growing the buffer.
+/// The initial buffer size, which is enough for most responses about a single entity.
 const JSON_BYTES_TYPICAL: usize = 512;
-/// With those that [`crate::front`] adds: a map that grows takes its headers over again each time.
+/// The header capacity to reserve, including the headers that [`crate::front`] adds. It avoids rehashing as the map
+/// grows.
 const HEADERS_TYPICAL: usize = 12;
 
 pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Result<Response, Problem> {
     let mut buffer = Vec::with_capacity(JSON_BYTES_TYPICAL);
     serde_json::to_writer(&mut buffer, body)
-        .map_err(|error| Problem::internal(format!("failed to write the answer: {error}"), false))?;
+        .map_err(|error| Problem::internal(format!("failed to encode the response: {error}"), false))?;
     Ok(json_bytes(status, buffer))
 }
 
@@ -29,19 +30,19 @@ pub(crate) fn object(status: StatusCode, object: Object) -> Response {
     json_bytes(status, object.end())
 }
 
-/// JSON that is written already.
+/// Builds a response from JSON that is already encoded.
 pub(crate) fn json_bytes(status: StatusCode, json: Vec<u8>) -> Response {
     let mut response = Response::new(Body::from(json));
     *response.status_mut() = status;
     let headers = response.headers_mut();
     headers.reserve(HEADERS_TYPICAL);
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    // Every answer is of a moment; a cache that kept one would answer below the level asked for.
+    // A cached response would be staler than the requested consistency level allows.
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     response
 }
 
-/// One message, as [`message::write`] shows it.
+/// Builds a response with one message, encoded by [`message::write`].
 pub(crate) fn message(message: &MessageRef<'_>) -> Response {
     let mut buffer = Vec::with_capacity(JSON_BYTES_TYPICAL + message.text.map_or(0, str::len));
     message::write(&mut buffer, message);
@@ -61,7 +62,7 @@ pub(crate) fn plain(status: StatusCode, body: impl Into<Body>) -> Response {
     response
 }
 
-/// Server-Sent Events.
+/// Builds a Server-Sent Events response.
 pub(crate) fn events(body: Body) -> Response {
     plain(StatusCode::OK, body)
         .with(
@@ -72,7 +73,7 @@ pub(crate) fn events(body: Body) -> Response {
         .with(X_ACCEL_BUFFERING, HeaderValue::from_static("no"))
 }
 
-/// 304, with the `Cache-Control` that its 200 would have.
+/// Builds a 304 response with the same `Cache-Control` as the corresponding 200.
 pub(crate) fn unchanged() -> Response {
     empty(StatusCode::NOT_MODIFIED).with(header::CACHE_CONTROL, HeaderValue::from_static("no-store"))
 }
@@ -83,7 +84,7 @@ pub(crate) fn empty(status: StatusCode) -> Response {
     response
 }
 
-/// Headers that several kinds of answers have.
+/// Methods that add common headers to a response.
 pub(crate) trait With: Sized {
     fn with(self, name: HeaderName, value: HeaderValue) -> Self;
 
@@ -91,7 +92,7 @@ pub(crate) trait With: Sized {
         self.with(X_POSITION, position_header(position))
     }
 
-    /// The strong tag of an entity's revision.
+    /// Adds a strong ETag made from the entity's revision.
     fn with_etag(self, rev: u64) -> Self {
         let tag = HeaderValue::try_from(format!("\"{rev}\"")).expect("a quoted number is visible ASCII");
         self.with(header::ETAG, tag)
@@ -104,7 +105,7 @@ pub(crate) trait With: Sized {
         }
     }
 
-    /// The headers of every committed change.
+    /// Adds the headers that every committed write returns.
     fn with_commit<A>(self, committed: &Committed<A>) -> Self {
         let this = self.with_position(committed.position);
         if committed.replayed {

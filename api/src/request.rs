@@ -1,5 +1,6 @@
-//! One request, from bytes to values. The body is already there (see `front`); the methods here are
-//! called in the order in which the contract lists its checks, and each gives the 400 of its part.
+//! Parses a request into typed values. The middleware (`front`) has already read the body. Handlers call these methods
+//! in the order in which the API specifies its checks, and each method returns 400 if its part of the request is
+//! invalid.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -21,54 +22,55 @@ use crate::replica::{Level, ReadOptions, WriteOptions};
 use crate::step::Step;
 use crate::{accounts, body, checks, fingerprint, headers, json, percent, token};
 
-/// What is kept of a request's time for its answer's way: a tenth, at most this.
+/// The maximum time reserved for sending the response. A tenth of the request's time-out is reserved, up to this limit.
 const ANSWER_MARGIN: Duration = Duration::from_millis(50);
 
-/// A request whose route was found and whose body was read.
+/// A request that has been routed and whose body has been read.
 pub(crate) struct Call {
     pub(crate) app: Arc<App>,
-    /// The route, and what it promises.
+    /// The declaration of the matched route.
     pub(crate) operation: Arc<Operation>,
     pub(crate) parts: Parts,
     /// Empty for reads.
     pub(crate) body: Bytes,
     pub(crate) request_id: String,
-    /// Its place among the requests at work; none for probes. Held to exchange it, never across an await.
+    /// The request's concurrency permit, or `None` for probes. The lock is held only to replace it, never across an
+    /// await.
     pub(crate) place: Mutex<Option<Place>>,
-    /// Whether the handler runs aside.
+    /// Whether the handler runs on a blocking thread.
     pub(crate) long: Arc<Long>,
-    /// There if it is an operation of a transaction, which then proposes its command.
+    /// Set if the request is a step of a transaction. The transaction then proposes its command.
     pub(crate) step: Option<Step>,
 }
 
-/// What every write says beside its command.
+/// The caller, conditions and options of a write.
 pub(crate) struct WriteIntent {
     caller: Result<Caller, Problem>,
     conditions: Conditions,
     idempotency_key: Option<String>,
-    /// Stands for the body in the fingerprint where the body holds a password.
+    /// A replacement for the body in the idempotency fingerprint, used if the body contains a password.
     body_stand_in: Option<Bytes>,
-    /// Nobody has signed in yet, and the node asks as root.
+    /// Whether the node acts as root on behalf of a client that has not signed in yet.
     is_stranger: bool,
     options: WriteOptions,
 }
 
-/// What every read says beside its query.
+/// The caller and options of a read.
 #[derive(Clone)]
 pub(crate) struct ReadIntent {
     caller: Result<Caller, Problem>,
     pub(crate) options: ReadOptions,
 }
 
-/// What a sign-in says beside its body: it reads, and then it writes.
+/// The options of a sign-in, which does a read and then a write.
 pub(crate) struct SignIn {
     pub(crate) intent: WriteIntent,
     pub(crate) read: ReadIntent,
 }
 
 impl Call {
-    /// From here on the request waits by agreement, for a lock or for news: it takes a place among
-    /// those that do, for the rest of its life, and gives back its place among the requests at work.
+    /// Marks the request as a long poll, which waits for a lock or for new events. Exchanges its permit for one of the
+    /// `Wait` class, which it holds until it ends.
     pub(crate) async fn waiting(&self) -> Result<(), Problem> {
         let mut waiting = self.app.place(Class::Wait, &self.parts.headers).await?;
         if (body::WAITING_BYTES_MIN..=LARGE_BYTES).contains(&self.body.len()) {
@@ -82,7 +84,7 @@ impl Call {
         json::parse(&self.body)
     }
 
-    /// Where no body means that every field is absent.
+    /// Parses the JSON body. An empty body is treated as an object without fields.
     pub(crate) fn json_or_default<T: DeserializeOwned + Default>(&self) -> Result<T, Problem> {
         if self.body.is_empty() {
             return Ok(T::default());
@@ -90,7 +92,7 @@ impl Call {
         self.json()
     }
 
-    /// A segment of the path, as it was sent.
+    /// Returns a path parameter without decoding it.
     fn segment(&self, wanted: &str) -> &str {
         let segments = self.operation.path.split('/').zip(self.parts.uri.path().split('/'));
         segments
@@ -99,41 +101,42 @@ impl Call {
                 (name == wanted).then_some(segment)
             })
             .next()
-            .expect("a handler asks for parameters of its own route")
+            .expect("the route has this path parameter")
     }
 
-    /// A name in the path.
+    /// Returns a path parameter that must be a valid name.
     pub(crate) fn name(&self, wanted: &str) -> Result<String, Problem> {
         name_in_path(wanted, self.segment(wanted))
     }
 
-    /// Any text in the path.
+    /// Returns a path parameter as decoded text.
     pub(crate) fn text(&self, wanted: &str) -> Result<String, Problem> {
         text_in_path(wanted, self.segment(wanted))
     }
 
-    /// A seq in the path: what is no number is 400; a number that is no message is a later 404.
+    /// Returns a path parameter as a seq. Fails with 400 if it is not a number. A number without a message gets 404
+    /// later.
     pub(crate) fn seq(&self, wanted: &str) -> Result<Seq, Problem> {
         seq_in_path(wanted, self.segment(wanted))
     }
 
-    /// A node's id in the path, with the same rule.
+    /// Returns a path parameter as a node id. Fails with 400 if it is not a number.
     pub(crate) fn node(&self, wanted: &str) -> Result<u64, Problem> {
         number(self.segment(wanted))
             .ok_or_else(|| Problem::bad_request(format!("the node's {wanted} in the path must be a number")))
     }
 
-    /// The query; a parameter that the operation does not declare is a 400.
+    /// Parses the query string. Fails with 400 on a parameter that the operation does not declare.
     pub(crate) fn params(&self) -> Result<Params, Problem> {
         Params::parse(self.parts.uri.query(), &self.operation.query)
     }
 
-    /// Headers and query of a write.
+    /// Parses the headers and query string of a write.
     pub(crate) fn write_intent(&self) -> Result<WriteIntent, Problem> {
         self.write_intent_of(&self.params()?)
     }
 
-    /// The same, where the query says more than `redirect`.
+    /// Like `write_intent`, for a handler that has already parsed the query string to read other parameters.
     pub(crate) fn write_intent_of(&self, params: &Params) -> Result<WriteIntent, Problem> {
         headers::check_those_of_reads(&self.parts.headers)?;
         Ok(WriteIntent {
@@ -149,7 +152,7 @@ impl Call {
         })
     }
 
-    /// Headers of a read, and `level`.
+    /// Parses the headers of a read and its `level` parameter.
     pub(crate) fn read_intent(&self, params: &Params) -> Result<ReadIntent, Problem> {
         let level = match params.get("level") {
             None | Some("linearizable") => Level::Linearizable,
@@ -168,7 +171,8 @@ impl Call {
         })
     }
 
-    /// Headers and query of what is told to others and not stored: who asks is looked up on this node.
+    /// Parses the headers and query string of an ephemeral update, which is not stored. The caller is looked up in this
+    /// node's state.
     pub(crate) fn passing_intent(&self) -> Result<ReadIntent, Problem> {
         let headers = &self.parts.headers;
         self.params()?;
@@ -185,13 +189,13 @@ impl Call {
         })
     }
 
-    /// The token that the request comes with, in words.
+    /// Returns the request's bearer token as plain text.
     pub(crate) fn token(&self) -> Option<String> {
         let value = self.parts.headers.get(header::AUTHORIZATION)?.to_str().ok()?;
         accounts::bearer(value).map(str::to_owned)
     }
 
-    /// Headers and query of a sign-in.
+    /// Parses the headers and query string of a sign-in.
     pub(crate) fn sign_in(&self) -> Result<SignIn, Problem> {
         let intent = self.write_intent()?.without_key();
         let read = ReadIntent {
@@ -205,8 +209,8 @@ impl Call {
         Ok(SignIn { intent, read })
     }
 
-    /// Nobody has to be somebody to sign in; but a token that comes along is a good one, as everywhere. The
-    /// rest is the node's own doing, as root: to look the password's hash up, and to propose the session.
+    /// Admits a sign-in. It needs no token, but a token that is sent must be valid, as on every route. The node then
+    /// acts as root to look up the password hash and to propose the session.
     pub(crate) async fn admit_sign_in(&self, sign_in: SignIn) -> Result<SignIn, Problem> {
         let SignIn { mut intent, mut read } = sign_in;
         if self.parts.headers.contains_key(header::AUTHORIZATION) {
@@ -225,7 +229,7 @@ impl Call {
         Ok(deadline_within(self.timeout()?))
     }
 
-    /// The URL of an entity in this route's collection.
+    /// Returns the URL of an entity in this route's collection.
     pub(crate) fn location_of(&self, last: &str) -> String {
         format!(
             "{}/{}",
@@ -256,8 +260,8 @@ pub(crate) fn seq_in_path(what: &str, segment: &str) -> Result<Seq, Problem> {
         .ok_or_else(|| Problem::bad_request(format!("the {what} in the path must be a number")))
 }
 
-/// Counted from here, not from the first byte: a body on a slow line takes nothing from it. A little of it is kept,
-/// so that the answer comes within the time and not just after it.
+/// Returns the deadline for a time-out that starts now, so the time spent receiving a slow body does not count. A small
+/// margin is subtracted so that the response arrives within the time-out.
 pub(crate) fn deadline_within(timeout: Duration) -> Instant {
     Instant::now() + timeout - (timeout / 10).min(ANSWER_MARGIN)
 }
@@ -283,7 +287,7 @@ impl WriteIntent {
         self.body_stand_in = Some(body);
     }
 
-    /// For a command that takes no key.
+    /// Drops the idempotency key, for a command that takes none.
     pub(crate) fn without_key(self) -> Self {
         Self {
             idempotency_key: None,
@@ -291,7 +295,8 @@ impl WriteIntent {
         }
     }
 
-    /// With the key of somebody who is nobody yet: he is proposed as root, and must not meet root's keys.
+    /// Takes the idempotency key from an unauthenticated sign-up. The command is proposed as root, so the key is hashed
+    /// with the user name and prefixed to avoid colliding with root's own keys.
     pub(crate) fn with_key_of(self, stranger: &Self, name: &str) -> Self {
         let key = stranger.idempotency_key.as_ref();
         let idempotency_key = key.map(|key| format!("sign-up-{}", token::hex_of(&[name, key])));
@@ -301,7 +306,8 @@ impl WriteIntent {
         }
     }
 
-    /// The 401 comes after every 400. For a write that costs something before the log is asked who the caller is.
+    /// Authenticates the caller early, for a write that does expensive work before it is proposed. Call this after all
+    /// validation, because 400 takes precedence over 401.
     pub(crate) async fn authenticated(self, call: &Call) -> Result<Self, Problem> {
         let caller = self.caller?;
         call.check_known(&caller, self.options.deadline).await?;
@@ -338,7 +344,8 @@ impl WriteIntent {
 }
 
 impl ReadIntent {
-    /// The 401 comes after every 400. For a read that asks no state who the caller is.
+    /// Authenticates the caller, for a read that runs no query that would do so. Call this after all validation,
+    /// because 400 takes precedence over 401.
     pub(crate) async fn authenticated(self, call: &Call) -> Result<Self, Problem> {
         let caller = self.caller?;
         call.check_known(&caller, self.options.deadline).await?;
@@ -352,7 +359,7 @@ impl ReadIntent {
         self.caller.clone()
     }
 
-    /// The node asks as root, because something else than a header says who the caller is.
+    /// Makes the read run as root, for a request that is authorized by something other than its headers.
     pub(crate) fn of_the_node(self) -> Self {
         Self {
             caller: Ok(Caller::Root),
@@ -360,7 +367,7 @@ impl ReadIntent {
         }
     }
 
-    /// Also wait for this position (a stream's); the later of two counts.
+    /// Makes the read also wait for a stream's position. If a minimum position is already set, the later one applies.
     pub(crate) fn wait_for(&mut self, position: Position) {
         let later = match self.options.min_position {
             Some(other) if (other.epoch, other.revision) > (position.epoch, position.revision) => other,

@@ -1,4 +1,4 @@
-//! The end of a session, or of a root token, while something of it is still open: a stream.
+//! Closes open streams when their session ends or their root token is revoked.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use crate::app::App;
 use crate::replica::{Level, ReadOptions};
 use crate::{accounts, token};
 
-/// Ends when the caller's session has ended, as far as this node knows: at once when the node applies that.
-/// Never for a caller without a session.
+/// Returns a future that completes as soon as this node applies the end of the caller's session. It never completes for
+/// a caller without a session.
 pub(crate) fn revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()> {
     let Caller::Session(token) = *caller else {
         return Box::pin(std::future::pending());
@@ -23,7 +23,7 @@ pub(crate) fn revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()>
     Box::pin(async move {
         let mut hints = app.replica.watch(Topic::Session(token));
         loop {
-            // Before the question: what happens after it wakes us, what happened before is found by it.
+            // Reset the hint before the query. The query sees earlier changes, and later ones wake this loop.
             hints.mark_unchanged();
             if is_over(&app, Caller::Session(token)).await || hints.changed().await.is_err() {
                 return;
@@ -32,7 +32,8 @@ pub(crate) fn revoked(app: &Arc<App>, caller: &Caller) -> BoxFuture<'static, ()>
     })
 }
 
-/// Ends when the request's root token does not count any more. None for a request with a session or without a token.
+/// Returns a future that completes when the request's root token is revoked. `None` if the request has a session token
+/// or no token.
 pub(crate) fn withdrawn(app: &App, headers: &HeaderMap) -> Option<BoxFuture<'static, ()>> {
     let token = accounts::bearer(headers.get(header::AUTHORIZATION)?.to_str().ok()?)?;
     let root = app.accounts.root_token.as_ref()?;
@@ -42,7 +43,7 @@ pub(crate) fn withdrawn(app: &App, headers: &HeaderMap) -> Option<BoxFuture<'sta
     Some(Box::pin(root.withdrawn(token)))
 }
 
-/// Ends a stream of events when its root token is withdrawn. Other answers end by themselves.
+/// Ends an event stream when its root token is revoked. Other responses end by themselves and are not changed.
 pub(crate) fn until(withdrawn: Option<BoxFuture<'static, ()>>, response: Response) -> Response {
     let media_type = response.headers().get(header::CONTENT_TYPE);
     let is_stream = media_type.is_some_and(|value| value.as_bytes().starts_with(b"text/event-stream"));
@@ -52,7 +53,8 @@ pub(crate) fn until(withdrawn: Option<BoxFuture<'static, ()>>, response: Respons
     }
 }
 
-/// Where the node cannot tell, its own state cannot be read at all: streams find that out for themselves.
+/// Returns whether the session has ended. Returns false if the node cannot read its own state, because streams detect
+/// that failure themselves.
 async fn is_over(app: &App, caller: Caller) -> bool {
     let options = ReadOptions {
         deadline: std::time::Instant::now() + app.limits.request_timeout,

@@ -1,7 +1,7 @@
-//! Other systems whose tokens sign users in: the back end of an app, or a company's login.
+//! Sign-in with tokens from external issuers, such as an app's back end or a company's login service.
 //!
-//! Such a system, the issuer, signs a JSON Web Token (RFC 7519) that says who somebody is. `keys` has what it signs with. Whose
-//! identity that is here, the state knows ([`quorate_state_machine::identities`]).
+//! An issuer signs a JSON Web Token (RFC 7519) that identifies a person. `keys` provides the keys that verify the
+//! signature. The state machine maps the identity to a user ([`quorate_state_machine::identities`]).
 
 mod keys;
 
@@ -22,44 +22,44 @@ pub use self::keys::check_url as check_keys_url;
 use crate::new_name;
 use crate::problem::{Kind, Problem};
 
-/// Clocks of other systems may differ by so much.
+/// The tolerated clock skew between an issuer and this node.
 const LEEWAY_S: u64 = 30;
-/// Tokens with many claims have a few KiB.
+/// The maximum size of a token. Even tokens with many claims take only a few KiB.
 pub(crate) const JWT_BYTES_MAX: usize = 16 << 10;
-/// What OpenID Connect calls the name that people choose.
+/// The OpenID Connect claim that holds the name a user has chosen.
 const USERNAME: &str = "preferred_username";
 
-/// Another system whose tokens sign users in.
+/// An external system whose tokens can be used to sign in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Issuer {
-    /// As its tokens say it, in `iss`.
+    /// The value of the `iss` claim in its tokens.
     pub issuer: String,
-    /// Whom its tokens are for, in `aud`: one of these.
+    /// The accepted values of the `aud` claim. A token must match one of them.
     pub audience: Vec<String>,
     pub keys: KeySource,
     pub algorithms: Vec<JwtAlgorithm>,
-    /// The claim that a new user's name is made of. None: `preferred_username`, or else the subject.
+    /// The claim from which a new user's name is derived. If `None`, `preferred_username` is used, or else the subject.
     pub user_claim: Option<String>,
     pub display_name_claim: String,
     pub picture_claim: String,
-    /// Whoever is not here yet gets an account.
+    /// Whether to create an account for an identity that has none yet.
     pub create_users: bool,
-    /// None: the session ends with the token.
+    /// The lifetime of a session. If `None`, the session expires with the token.
     pub session_ttl_ms: Option<u64>,
 }
 
-/// Where the keys of an issuer are.
+/// The source of an issuer's keys.
 #[derive(Clone, PartialEq, Eq)]
 pub enum KeySource {
-    /// A JSON Web Key Set at an address.
+    /// The URL of a JSON Web Key Set.
     Url(String),
-    /// The same in a file.
+    /// A file that contains a JSON Web Key Set.
     File(PathBuf),
-    /// Issuer and nodes share it.
+    /// A secret shared by the issuer and the nodes.
     Secret(Vec<u8>),
 }
 
-/// Without the secret.
+/// Omits the secret.
 impl fmt::Debug for KeySource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -70,11 +70,11 @@ impl fmt::Debug for KeySource {
     }
 }
 
-/// What a token proves.
+/// The result of verifying a token.
 #[derive(Debug)]
 pub(crate) struct Proven {
     pub(crate) identity: Identity,
-    /// Whom to make if nobody here has the identity.
+    /// The user to create if no user has this identity.
     pub(crate) new: Option<NewUser>,
     pub(crate) ttl_ms: u64,
 }
@@ -91,15 +91,15 @@ impl Issuers {
         Self(with_keys.collect())
     }
 
-    /// Who the token says that somebody is. 401 if it is not good.
+    /// Verifies the token and returns the identity in it. Fails with 401 if the token is invalid.
     pub(crate) async fn verify(&self, jwt: &str, deadline: Instant) -> Result<Proven, Problem> {
         let header = decode_header(jwt).map_err(|error| refused(&error))?;
-        // Not proven yet: it only says whose keys to try.
+        // These claims are not verified yet. They only select the issuer whose keys are tried.
         let claimed: Map<String, Value> =
             jsonwebtoken::dangerous::insecure_decode_claims(jwt).map_err(|error| refused(&error))?;
         let issuer = claimed.get("iss").and_then(Value::as_str).unwrap_or_default();
         let found = self.0.iter().find(|(known, _)| known.issuer == issuer);
-        let (issuer, keys) = found.ok_or_else(|| unauthenticated("this node knows no such issuer (`iss`)"))?;
+        let (issuer, keys) = found.ok_or_else(|| unauthenticated("no such issuer (`iss`) is configured"))?;
         if !issuer.algorithms.contains(&header.alg) {
             return Err(unauthenticated(
                 "the issuer's settings do not allow this algorithm (`alg`)",
@@ -113,7 +113,7 @@ impl Issuers {
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
 
         let fitting = keys.fitting(&header, deadline).await.map_err(|why| {
-            let detail = format!("the keys of {} are not known: {why}", issuer.issuer);
+            let detail = format!("the keys of {} are not available: {why}", issuer.issuer);
             Problem::new(Kind::NotReady, detail)
         })?;
         let mut error = unauthenticated("the issuer has no key with this `kid`");
@@ -121,7 +121,7 @@ impl Issuers {
             match decode::<Map<String, Value>>(jwt, key, &validation) {
                 Ok(token) => return issuer.proven(&token.claims, SystemTime::now()),
                 Err(why) if matches!(why.kind(), ErrorKind::InvalidSignature) => error = refused(&why),
-                // This key fits, so the next one would only hide the cause.
+                // The signature matched this secret, so trying the next one would only hide the real error.
                 Err(why) if matches!(issuer.keys, KeySource::Secret(_)) => return Err(refused(&why)),
                 Err(why) => error = refused(&why),
             }
@@ -151,7 +151,7 @@ impl Issuer {
                 .map(str::to_owned),
         });
         let ttl_ms = self.session_ttl_ms.unwrap_or_else(|| {
-            // What was checked is at least a number.
+            // Validation has ensured that `exp` is a number.
             let ends_s = claims.get("exp").and_then(Value::as_f64).unwrap_or_default();
             let now_ms = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
             ((ends_s * 1000.0) as u64).saturating_sub(now_ms)
@@ -164,7 +164,8 @@ impl Issuer {
     }
 }
 
-/// A name that a user can have here, as like as may be. The state makes it another one if it is taken.
+/// Returns a valid user name that is as close to `wanted` as possible. If the name is taken, the state machine picks
+/// another.
 fn name_of(wanted: &str) -> String {
     let is_separator = |c: char| c.is_whitespace() || c.is_control() || c == '/';
     let parts: Vec<&str> = wanted.split(is_separator).filter(|part| !part.is_empty()).collect();
@@ -187,13 +188,13 @@ fn unauthenticated(why: &str) -> Problem {
 
 fn refused(error: &jsonwebtoken::errors::Error) -> Problem {
     unauthenticated(&match error.kind() {
-        ErrorKind::ExpiredSignature => "it has expired (`exp`)".to_owned(),
-        ErrorKind::ImmatureSignature => "it is not valid yet (`nbf`)".to_owned(),
-        ErrorKind::InvalidAudience => "it is for somebody else (`aud`)".to_owned(),
-        ErrorKind::InvalidSignature => "its signature is wrong".to_owned(),
-        ErrorKind::MissingRequiredClaim(claim) => format!("it has no `{claim}`"),
+        ErrorKind::ExpiredSignature => "the token has expired (`exp`)".to_owned(),
+        ErrorKind::ImmatureSignature => "the token is not valid yet (`nbf`)".to_owned(),
+        ErrorKind::InvalidAudience => "the token is for a different audience (`aud`)".to_owned(),
+        ErrorKind::InvalidSignature => "the token's signature is invalid".to_owned(),
+        ErrorKind::MissingRequiredClaim(claim) => format!("the token has no `{claim}` claim"),
         ErrorKind::InvalidToken | ErrorKind::Base64(_) | ErrorKind::Json(_) | ErrorKind::Utf8(_) => {
-            "this is no JSON Web Token".to_owned()
+            "not a valid JSON Web Token".to_owned()
         }
         other => format!("{other:?}"),
     })

@@ -1,5 +1,7 @@
-//! The bodies that hold free JSON or a list, as a node reads them. Each has the fields of the type of its name in `wire`,
-//! which describes it in `/openapi.json`. Those types build trees and lists of any length; these do not.
+//! The types into which a node parses request bodies that contain arbitrary JSON or lists.
+//!
+//! Each has the same fields as the type of the same name in `wire`, which describes it in `/openapi.json`. The `wire`
+//! types build trees and unbounded lists. These types do not.
 
 use quorate_client::wire;
 use quorate_state_machine::consumers::DELIVERIES_MAX;
@@ -25,10 +27,11 @@ pub(crate) type Files = List<String, MESSAGE_FILES_MAX>;
 pub(crate) type Messages = List<OnlyObject<BatchPost>, BATCH_MESSAGES_MAX>;
 pub(crate) type Operations = List<LastWins<TxnOperation>, OPERATIONS_MAX>;
 type Deliveries = List<String, { DELIVERIES_MAX as usize }>;
-/// With more names than there are events, one of them is wrong.
+/// A set of event names. If it has more names than there are events, at least one is invalid, so the rest can be
+/// dropped.
 type Events = Set<{ wire::CHANGE_EVENTS.len() }>;
 
-/// Also a message that is sent alone. Its serialised form is part of the fingerprint of a frame.
+/// A message to send, in a batch or alone. Its serialised form is part of the fingerprint of a WebSocket frame.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct BatchPost {
@@ -53,11 +56,11 @@ pub(crate) struct BatchPost {
     pub(crate) files: Files,
 }
 
-/// For messages that the node makes itself.
+/// Used for messages that the node creates itself.
 impl From<wire::Post> for BatchPost {
     fn from(post: wire::Post) -> Self {
-        let json = serde_json::to_string(&post).expect("a message can be written");
-        serde_json::from_str(&json).expect("it has the same fields")
+        let json = serde_json::to_string(&post).expect("a message is serializable");
+        serde_json::from_str(&json).expect("both types have the same fields")
     }
 }
 
@@ -115,7 +118,7 @@ pub(crate) struct PushTarget {
     pub(crate) web_push: Option<LastWins<WebPush>>,
 }
 
-/// Other fields are ignored.
+/// A browser's push subscription. Unknown fields are ignored.
 #[derive(Deserialize)]
 pub(crate) struct WebPush {
     pub(crate) endpoint: String,

@@ -1,5 +1,5 @@
-//! Says what is wrong with a JSON text without repeating its values. Any of them may be a password or a token, and errors
-//! end up in the logs of clients.
+//! Describes JSON errors without quoting values from the input. Any value may be a password or a token, and errors end
+//! up in client logs.
 
 use std::fmt::{self, Write};
 
@@ -7,13 +7,14 @@ use serde_path_to_error::{Path, Segment};
 
 use crate::problem::quotable;
 
-/// So much is kept of each end of a long message. What lies between them is a quoted value.
+/// The number of bytes kept at each end of a long error message. The dropped middle is part of a quoted value.
 const END_BYTES: usize = 512;
 
-/// The field, and what was expected there. `serde` offers its errors only as text, so the values are cut from that.
+/// Returns a message that names the field and what was expected there. `serde` provides its errors only as text, so the
+/// values are removed from that text.
 pub(super) fn explain(path: &Path, error: &serde_json::Error) -> String {
     let mut message = Ends(String::new());
-    write!(message, "{error}").expect("it takes any text");
+    write!(message, "{error}").expect("writing to a string cannot fail");
     let mut field = String::new();
     for segment in path {
         match segment {
@@ -28,14 +29,15 @@ pub(super) fn explain(path: &Path, error: &serde_json::Error) -> String {
     }
 }
 
-/// The value comes first and may hold any text, so only the last separator is real.
+/// Removes the quoted value from a `serde` message. The value comes first and may itself contain the separator, so the
+/// message is split at the last one.
 fn without_value(message: &str) -> String {
     for (start, separator, what) in [
         ("invalid type: ", ", expected ", "invalid type"),
         ("invalid value: ", ", expected ", "invalid value"),
         ("unknown variant `", ", expected ", "invalid value"),
         ("unknown field `", ", expected ", "unknown field"),
-        // The enums of `wire`.
+        // The error format of the enums in `wire`.
         ("\"", " is none of ", "invalid value"),
     ] {
         if message.starts_with(start) {
@@ -48,7 +50,8 @@ fn without_value(message: &str) -> String {
     message.to_owned()
 }
 
-/// Keeps both ends of a long text. Quoted with escapes, a string of a body can be six times as long as the body.
+/// A writer that keeps only the two ends of a long text. Once escaped, a string from a body can be six times as long as
+/// the body.
 struct Ends(String);
 
 impl Write for Ends {

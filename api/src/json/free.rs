@@ -1,4 +1,4 @@
-//! JSON of any shape that callers store: attributes, values and data. It stays text from the body to the command.
+//! Arbitrary JSON that callers store: attributes, values and data. It is passed from the body to the command as text.
 
 use quorate_state_machine::Command;
 use serde::de::{DeserializeOwned, Error as _};
@@ -6,15 +6,15 @@ use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-/// Any value as canonical text. None if that has more than `BYTES_MAX` bytes, which the route answers with 413.
+/// Any JSON value as canonical text. `None` if the text exceeds `BYTES_MAX` bytes, in which case the route returns 413.
 #[derive(Debug)]
 pub(crate) struct FreeValue<const BYTES_MAX: usize>(pub(crate) Option<String>);
 
-/// The same of an object.
+/// Like `FreeValue`, but the value must be an object.
 #[derive(Debug, Serialize)]
 pub(crate) struct FreeObject<const BYTES_MAX: usize>(pub(crate) FreeValue<BYTES_MAX>);
 
-/// A struct from an object in which fields may repeat, at any depth. The last one counts.
+/// A struct parsed from an object that may have duplicate fields at any depth. The last duplicate wins.
 pub(crate) struct LastWins<T>(pub(crate) T);
 
 impl<'de, const BYTES_MAX: usize> Deserialize<'de> for FreeValue<BYTES_MAX> {
@@ -43,7 +43,7 @@ impl<'de, T: DeserializeOwned> Deserialize<'de> for LastWins<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = canonical_object(deserializer, usize::MAX)?.unwrap_or_default();
         super::object(&text).map(Self).map_err(|message| {
-            // The position in the canonical text means nothing to the caller.
+            // Drop the line and column. They refer to the canonical text, which the caller never sees.
             D::Error::custom(message.rsplit_once(" at line ").map_or(&*message, |(what, _)| what))
         })
     }
@@ -56,7 +56,7 @@ fn canonical_object<'de, D: Deserializer<'de>>(deserializer: D, bytes_max: usize
         return Err(not_an_object());
     }
     match Command::canonical_json(text, bytes_max).map_err(D::Error::custom)? {
-        // The canonical form unwraps an object with the private key of `serde_json`.
+        // Canonicalization unwraps an object that has `serde_json`'s private key, so the result may not be an object.
         Some(text) if !text.starts_with('{') => Err(not_an_object()),
         text => Ok(text),
     }

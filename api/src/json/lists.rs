@@ -1,5 +1,5 @@
-//! Lists in bodies. An element takes many times its text in memory, so a list keeps only as much as its route needs to
-//! accept or refuse it.
+//! Bounded collections for request bodies. A parsed element takes many times the memory of its text, so each collection
+//! keeps only as many elements as the route needs to accept or refuse it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,14 +8,14 @@ use std::marker::PhantomData;
 use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
-/// Keeps at most one element more than `MAX`, so that the route sees that there are too many.
+/// A list that keeps at most `MAX + 1` elements, which is enough for the route to detect that there are too many.
 #[derive(Debug, Serialize)]
 pub(crate) struct List<T, const MAX: usize>(pub(crate) Vec<T>);
 
-/// The same, without the elements that came before. They may repeat any number of times.
+/// Like `List`, but drops duplicates. An element may be repeated any number of times.
 pub(crate) struct Set<const MAX: usize>(pub(crate) Vec<String>);
 
-/// The same of an object. Of a repeated key the last value counts.
+/// Like `List`, but for the entries of an object. If a key is repeated, the last value wins.
 pub(crate) struct Map<T, const MAX: usize>(pub(crate) BTreeMap<String, T>);
 
 impl<T, const MAX: usize> List<T, MAX> {

@@ -1,21 +1,21 @@
-//! Looks into canonical JSON text without parsing it.
+//! Inspects canonical JSON text without parsing it.
 
-/// A text, and how long its arrays and objects are. With that, a walk to any depth takes time linear in the text.
+/// A JSON text with the lengths of its arrays and objects. The lengths make a traversal to any depth take linear time.
 pub(crate) struct Outline<'a> {
     text: &'a str,
-    /// In the order in which they begin.
+    /// One extent for each array and object, ordered by start offset.
     extents: Vec<Extent>,
 }
 
-/// Of an array or object. Canonical text has less than 4 GiB.
+/// The size of an array or object. `u32` is enough, because canonical text is shorter than 4 GiB.
 #[derive(Clone, Copy, Default)]
 struct Extent {
     bytes: u32,
-    /// Arrays and objects in it, at any depth, and itself.
+    /// The number of arrays and objects nested in it at any depth, including itself.
     count: u32,
 }
 
-/// A value in an [`Outline`]. The default, with an empty text, stands for one that is absent.
+/// A value in an [`Outline`]. The default has an empty text and represents an absent value.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Part<'a> {
     pub(crate) text: &'a str,
@@ -47,7 +47,8 @@ impl<'a> Outline<'a> {
 }
 
 impl Part<'_> {
-    /// The elements of an array. Of an object, its quoted keys and its values in turn. Nothing of other values.
+    /// Returns the elements of an array, or the alternating quoted keys and values of an object. Other values have no
+    /// children.
     pub(crate) fn children(self) -> impl Iterator<Item = Self> {
         let (mut rest, mut extents) = match self.extents.split_first() {
             Some((_own, inner)) => (&self.text[1..self.text.len() - 1], inner),
@@ -68,8 +69,9 @@ impl Part<'_> {
     }
 }
 
-/// By about how many bytes any text may grow in canonical form: `1e15` becomes `1000000000000000.0`, and `-0` becomes `-0.0`.
-/// Strings count too, because the canonical form unwraps those under the private key of `serde_json`.
+/// Estimates how many bytes a JSON text may grow by in canonical form: `1e15` becomes `1000000000000000.0`, and `-0`
+/// becomes `-0.0`. The contents of strings are counted too, because canonicalization unwraps strings under
+/// `serde_json`'s private key.
 pub(crate) fn growth(text: &[u8]) -> usize {
     let of_one = |bytes: &[u8]| match bytes {
         [b'0'..=b'9', b'e' | b'E', b'0'..=b'9' | b'+' | b'-'] => 14,
@@ -79,7 +81,7 @@ pub(crate) fn growth(text: &[u8]) -> usize {
     text.windows(3).map(of_one).sum()
 }
 
-/// How many arrays and objects are inside each other.
+/// Returns the maximum nesting depth of arrays and objects.
 pub(crate) fn depth(text: &str) -> usize {
     let (mut depth, mut deepest) = (0, 0);
     for (_, byte) in punctuation(text) {
@@ -93,7 +95,7 @@ pub(crate) fn depth(text: &str) -> usize {
     deepest
 }
 
-/// All numbers, at any depth.
+/// Returns all numbers in the text, at any depth.
 pub(crate) fn numbers(text: &str) -> impl Iterator<Item = f64> {
     let mut start = 0;
     let ends = punctuation(text).map(|(at, _)| at).chain([text.len()]);
@@ -104,7 +106,7 @@ pub(crate) fn numbers(text: &str) -> impl Iterator<Item = f64> {
     })
 }
 
-/// Brackets, braces, commas and colons outside of strings, with their offsets.
+/// Returns the brackets, braces, commas and colons outside strings, with their offsets.
 fn punctuation(text: &str) -> impl Iterator<Item = (usize, u8)> {
     let (bytes, mut at) = (text.as_bytes(), 0);
     std::iter::from_fn(move || {
@@ -131,7 +133,7 @@ mod tests {
         part.children().map(|child| child.text).collect()
     }
 
-    /// A walk that read the inner values would stumble over their quotes.
+    /// The inner values are overwritten with unbalanced quotes, which would break a traversal that read them.
     #[test]
     fn a_level_is_walked_without_reading_the_levels_below() {
         let mut outline = Outline::of(r#"[[[1],22],{"a":3},4]"#);

@@ -1,14 +1,15 @@
-//! Writes the answers that hold stored JSON. The types of `wire` would need it as a tree; here it is passed on as text.
+//! Encodes responses that contain stored JSON. The `wire` types would need that JSON as a tree. This writer copies it
+//! as text.
 
 use serde::Serialize;
 use serde::de::IgnoredAny;
 
-/// A JSON object that is being written. Names of fields need no escapes.
+/// A JSON object under construction. Field names are not escaped, so they must not contain special characters.
 #[derive(Default)]
 pub(crate) struct Object(Vec<u8>);
 
 impl Object {
-    /// Goes on with an object that is written already, and has a field.
+    /// Reopens an encoded object to add more fields. The object must not be empty.
     pub(crate) fn reopen(mut json: Vec<u8>) -> Self {
         json.pop();
         Self(json)
@@ -16,7 +17,7 @@ impl Object {
 
     pub(crate) fn field(mut self, name: &str, value: &impl Serialize) -> Self {
         self.name(name);
-        serde_json::to_writer(&mut self.0, value).expect("it has only texts and numbers");
+        serde_json::to_writer(&mut self.0, value).expect("the value has only strings and numbers");
         self
     }
 
@@ -27,7 +28,7 @@ impl Object {
         }
     }
 
-    /// Left out if there is none.
+    /// Adds a nested object, or nothing if `object` is `None`.
     pub(crate) fn object(self, name: &str, object: impl Into<Option<Self>>) -> Self {
         match object.into() {
             Some(object) => self.written(name, &object.end()),
@@ -46,9 +47,9 @@ impl Object {
         self
     }
 
-    /// A stored value, if there is one.
+    /// Adds a stored JSON value, or nothing if it is absent or unreadable.
     pub(crate) fn stored(self, name: &str, text: Option<&str>) -> Self {
-        // Released builds could store this key, and a client that uses `serde_json` would fail on the whole answer.
+        // Earlier releases could store this key. A client that uses `serde_json` would fail on the whole response.
         let is_readable = |text: &&str| is_json(text) && !text.contains(r#"{"$serde_json::private::RawValue""#);
         match text.filter(is_readable) {
             Some(text) => self.written(name, text.as_bytes()),
@@ -62,7 +63,7 @@ impl Object {
         self
     }
 
-    /// It must have a field by now.
+    /// Closes the object and returns its bytes. The object must have at least one field.
     pub(crate) fn end(mut self) -> Vec<u8> {
         self.0.push(b'}');
         self.0
@@ -76,7 +77,8 @@ impl Object {
     }
 }
 
-/// Stored text was checked before. If it is damaged all the same, it is left out, so that the rest of a page can be read.
+/// Returns whether `text` is valid JSON. Stored text was validated when it was written. If it is corrupt anyway,
+/// callers omit it so that the rest of the page stays readable.
 pub(crate) fn is_json(text: &str) -> bool {
     serde_json::from_str::<IgnoredAny>(text).is_ok()
 }

@@ -1,4 +1,4 @@
-//! Whatever is kept, a page has the bytes that its own state gives.
+//! Tests that a page always has the bytes that its own state would produce, regardless of what is cached.
 
 use prometheus::Registry;
 use quorate_state_machine::codec::Since;
@@ -14,7 +14,7 @@ use crate::message;
 const ROOMS: [&str; 2] = ["tea", "茶"];
 const USERS: [&str; 3] = ["ada", "bo", "小雨"];
 
-/// Rooms and users, and every state that there was.
+/// A store with rooms and users, and a snapshot of each of its past states.
 struct World {
     memory: Memory,
     states: Vec<MemoryView>,
@@ -26,7 +26,7 @@ impl World {
             memory: Memory::new(),
             states: Vec::new(),
         };
-        // Before, nothing can be edited.
+        // Editing messages needs a later cluster version.
         world.root(Command::RaiseVersion(RaiseVersion { to: VERSION_MAX }));
         for user in USERS {
             world.root(Command::CreateUser(CreateUser {
@@ -53,7 +53,7 @@ impl World {
         }));
     }
 
-    /// A command of root. False: it was refused.
+    /// Applies a command as root. Returns false if it was refused.
     fn root(&mut self, command: Command) -> bool {
         let mut overlay = Overlay::new(self.memory.clone());
         let envelope = Envelope {
@@ -105,7 +105,7 @@ fn kept() -> (KeptMessages, Metrics) {
     (KeptMessages::new(&metrics), metrics)
 }
 
-/// A page, and who asks for it.
+/// A request for a page.
 #[derive(Debug)]
 struct Asked<'a> {
     caller: Caller,
@@ -140,7 +140,7 @@ fn page_of(caller: Caller, room: &str, from: Page, limit: u32) -> Asked<'_> {
     }
 }
 
-/// The messages as an array, or why there are none.
+/// Returns the page, encoded through the cache as a JSON array, or the code of the refusal.
 fn written(kept: &KeptMessages, state: &MemoryView, asked: &Asked<'_>) -> Result<String, Code> {
     struct Sink<'a>(&'a KeptMessages, Vec<u8>);
     impl PageSink for Sink<'_> {
@@ -151,11 +151,11 @@ fn written(kept: &KeptMessages, state: &MemoryView, asked: &Asked<'_>) -> Result
     let mut sink = Sink(kept, Vec::new());
     let answer = asked.put_to(state, &mut sink);
     let text = String::from_utf8(sink.1).unwrap();
-    assert!(answer.is_ok() || text.is_empty(), "nothing of a page that is refused");
+    assert!(answer.is_ok() || text.is_empty(), "a refused page must write nothing");
     answer.map(|_| format!("[{text}]"))
 }
 
-/// The same from the state alone, by serde.
+/// Returns the page as serde encodes it, without the cache.
 fn expected(state: &MemoryView, asked: &Asked<'_>) -> Result<String, Code> {
     let mut messages: Vec<Message> = Vec::new();
     asked.put_to(state, &mut messages)?;
@@ -163,7 +163,7 @@ fn expected(state: &MemoryView, asked: &Asked<'_>) -> Result<String, Code> {
     Ok(serde_json::to_string(&messages).unwrap())
 }
 
-/// Numbers that are the same in each run.
+/// A deterministic random number generator.
 struct Chance(u64);
 
 impl Chance {
@@ -176,8 +176,8 @@ impl Chance {
     }
 }
 
-/// Rooms live, die and come again, people come and go, messages are edited and redacted; and all who read share what is
-/// kept, each in a state of his own: on the leader, on a follower that is behind, before and after a snapshot.
+/// Rooms are deleted and recreated, members join and leave, and messages are edited and redacted. All readers share one
+/// cache but read different states, as they would on a leader, on a lagging follower, or around a snapshot.
 #[test]
 fn a_page_is_what_its_state_says_whoever_has_read_before() {
     let (mut hits, mut edits) = (0, 0);
@@ -220,7 +220,7 @@ fn a_page_is_what_its_state_says_whoever_has_read_before() {
                 _ => {}
             }
             for _ in 0..3 {
-                // Mostly now, sometimes a little earlier, seldom long ago.
+                // Usually read the current state, sometimes a recent one, and rarely an old one.
                 let back = match chance.below(10) {
                     0..6 => 0,
                     6..9 => chance.below(4),
@@ -253,7 +253,7 @@ fn a_page_is_what_its_state_says_whoever_has_read_before() {
     );
 }
 
-/// What was redacted is gone from what is kept, and what a later state has kept is not for an earlier one.
+/// An edit invalidates the room's cached messages, and an earlier state does not use what a later state has cached.
 #[test]
 fn an_edit_voids_what_is_kept_of_its_room_and_of_no_other() {
     let mut world = World::new();
@@ -275,15 +275,15 @@ fn an_edit_voids_what_is_kept_of_its_room_and_of_no_other() {
     assert_eq!(read(&world.now()), (4, 0));
     assert_eq!(read(&world.now()), (0, 4));
     world.send(ROOMS[0], &["three".to_owned()]);
-    assert_eq!(read(&world.now()), (1, 4), "what was there is the same");
+    assert_eq!(read(&world.now()), (1, 4), "a send keeps earlier messages cached");
     let before = world.now();
     assert!(world.edit(ROOMS[0], 1, "another"));
     assert_eq!(read(&world.now()), (3, 2));
-    assert_eq!(read(&before), (5, 0), "a reader who is behind");
-    assert_eq!(read(&world.now()), (0, 5), "has not spoilt it");
+    assert_eq!(read(&before), (5, 0), "an earlier state bypasses the cache");
+    assert_eq!(read(&world.now()), (0, 5), "the earlier state left the cache intact");
 }
 
-/// So many people come and go that whether somebody edited among them is not looked for.
+/// The check for edits reads a limited number of events. After more membership changes than that, it assumes an edit.
 #[test]
 fn many_events_void_what_is_kept_and_a_few_do_not() {
     let mut world = World::new();
@@ -322,7 +322,7 @@ fn what_is_kept_has_a_bound_and_what_is_read_stays() {
     let mut world = World::new();
     let (kept, metrics) = kept();
     let long = "x".repeat(20_000);
-    // Twice as much as fits into the shard of the room.
+    // Send twice as much as fits in the room's shard.
     let messages = (2 * SHARD_BYTES_MAX / long.len()) as u64;
     for _ in 0..messages.div_ceil(100) {
         world.send("tea", &vec![long.clone(); 100]);
@@ -338,9 +338,9 @@ fn what_is_kept_has_a_bound_and_what_is_read_stays() {
     };
     for seq in 1..=messages {
         read(seq);
-        assert!(seq == 1 || read(1), "the first is read all the time, and stays");
+        assert!(seq == 1 || read(1), "a frequently read message stays cached");
     }
-    assert!(read(messages), "the last is kept");
+    assert!(read(messages), "the last message is cached");
     let bytes = usize::try_from(metrics.messages_kept_bytes.get()).unwrap();
     assert!(bytes > SHARD_BYTES_MAX / 3, "{bytes}");
 }

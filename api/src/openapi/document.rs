@@ -1,5 +1,5 @@
-//! Writes the operations down as OpenAPI 3.1. What several of them say in the same words stands
-//! once under `components`.
+//! Generates the OpenAPI 3.1 document from the operations. Definitions that several operations share appear once, under
+//! `components`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,9 +12,10 @@ use super::schemas::Schemas;
 use crate::operation::{Answer, BodyRule, Content, Operation, REDIRECT, Rule};
 use crate::problem::Kind;
 
-const ABOUT: &str = "A replicated chat store. Every node serves every request. Fields that have no value are absent, \
-                     never null; requests with unknown fields are refused, answers may gain some. A path that is not \
-                     listed is 404, a method that is not is 405 with `Allow`. docs/API.md and docs/BUS.md say it in prose.";
+const ABOUT: &str = "A replicated chat store. Any node can serve any request. Fields without a value are omitted, \
+                     never null. Requests with unknown fields are refused, but responses may gain new fields. An \
+                     unlisted path returns 404, and an unlisted method returns 405 with `Allow`. See docs/API.md \
+                     and docs/BUS.md for details.";
 
 pub(super) fn of(operations: &[Arc<Operation>]) -> Value {
     let mut writer = Writer {
@@ -56,7 +57,7 @@ pub(super) fn of(operations: &[Arc<Operation>]) -> Value {
                 "session": {
                     "type": "http",
                     "scheme": "bearer",
-                    "description": "The token of a session. Without one the header X-Quorate-User says who asks.",
+                    "description": "A session token. With `--auth open`, X-Quorate-User can name the caller instead.",
                 },
             },
         },
@@ -86,7 +87,7 @@ impl Writer {
             written["x-quorate-in-transactions"] = true.into();
         }
         if operation.rule != Rule::Probe {
-            // Either is enough: the token, or in open mode nothing.
+            // A token is optional, because open mode needs none.
             written["security"] = json!([{"session": []}, {}]);
         }
         if operation.rule == Rule::Write(BodyRule::Streamed) {
@@ -102,7 +103,7 @@ impl Writer {
             if rule == BodyRule::MergePatch {
                 body["content"]["application/merge-patch+json"] = content;
                 body["description"] =
-                    "RFC 7396: an absent field stays, null removes, attributes are merged in depth.".into();
+                    "RFC 7396: omitted fields are kept, null removes a value, and attributes merge recursively.".into();
             }
             written["requestBody"] = body;
         }
@@ -125,7 +126,7 @@ impl Writer {
             .into_iter()
             .map(|parameter| {
                 let mut key = key_of(&parameter);
-                // A name may mean something else to a later operation, as `before` does to a search.
+                // A later operation may use the same name with another meaning, as search does with `before`.
                 if parameter["in"] != "header" && self.parameters.get(&key).is_some_and(|first| *first != parameter) {
                     key = format!("{key}-of-{}", operation.id);
                 }
@@ -162,13 +163,13 @@ impl Writer {
     fn answer(&mut self, answer: &Answer) -> Value {
         let about = match answer.status {
             201 => "Created.",
-            202 => "Begun.",
-            101 => "The connection is a WebSocket.",
-            204 => "Done; there is nothing to say.",
-            206 => "The range that was asked for.",
-            304 => "Unchanged.",
-            307 => "Ask the leader, at `Location`; only with `redirect=true`.",
-            _ => "Done.",
+            202 => "Accepted. The work continues in the background.",
+            101 => "The connection is upgraded to a WebSocket.",
+            204 => "Success, with no body.",
+            206 => "The requested range.",
+            304 => "Not modified.",
+            307 => "Repeat the request at the leader's URL in `Location`. Sent only with `redirect=true`.",
+            _ => "Success.",
         };
         let mut written = json!({"description": about, "headers": self.headers(&answer.headers)});
         match answer.content {
@@ -181,14 +182,14 @@ impl Writer {
             }
             Content::File => written["content"] = json!({"*/*": {}}),
             Content::Bytes => written["content"] = json!({"application/octet-stream": {}}),
-            // OpenAPI has no words for what follows an upgrade.
+            // OpenAPI cannot describe WebSocket frames, so use an extension.
             Content::Socket { requests, answers } => {
                 written["x-quorate-frames"] = json!({
                     "client": self.schemas.of_answer(requests),
                     "server": self.schemas.of_answer(answers),
                 });
             }
-            // OpenAPI 3.1 has no words for what is in a stream.
+            // OpenAPI 3.1 cannot describe the events of a stream, so use an extension.
             Content::Events(events) => {
                 let about = "Frames of `event:`, `id:` (a position) and `data:` (one line of JSON). \
                              `x-quorate-events` has the schema of each event's data.";
@@ -201,7 +202,7 @@ impl Writer {
         written
     }
 
-    /// The errors of one status, by their codes.
+    /// Describes the errors that share one status, and lists their codes.
     fn error(&mut self, operation: &Operation, status: u16, kinds: &[Kind]) -> Value {
         let mut codes: Vec<&str> = kinds.iter().map(|kind| kind.code()).collect();
         codes.sort_unstable();
@@ -242,10 +243,10 @@ impl Writer {
     }
 }
 
-/// Where in `components/parameters` a parameter stands: the same header may mean something else to
-/// reads and to writes.
+/// Returns a parameter's key in `components/parameters`. A header with more than one meaning, for example for reads and
+/// for writes, gets a key for each.
 fn key_of(parameter: &Value) -> String {
-    let text = |key| parameter[key].as_str().expect("a parameter has a name and a place");
+    let text = |key| parameter[key].as_str().expect("a parameter has `name` and `in`");
     let only = if parameter["schema"].get("enum").is_some() && text("name") == "If-None-Match" {
         "-of-a-write"
     } else if parameter["schema"]["format"] == "quorate-file-name" {
@@ -256,10 +257,10 @@ fn key_of(parameter: &Value) -> String {
     format!("{}-{}{only}", text("in"), text("name"))
 }
 
-/// Puts the value under `components`, and gives a reference to it.
+/// Adds the value to `components` and returns a reference to it.
 ///
 /// # Panics
-/// When another value stands there under the same key.
+/// If a different value already has the same key.
 fn share(components: &mut BTreeMap<String, Value>, kind: &str, key: &str, value: Value) -> Value {
     let shared = components.entry(key.to_owned()).or_insert_with(|| value.clone());
     assert_eq!(*shared, value, "two {kind} are called {key}");

@@ -1,8 +1,8 @@
-//! An example of a schema: its own, or one put together from those of its parts.
+//! Produces an example for a schema. If the schema has none, one is assembled from the examples of its parts.
 
 use serde_json::{Value, json};
 
-/// References inside references: the document's are three deep, and one leads to itself.
+/// The maximum nesting depth of an example. The document's references are three levels deep, and one is recursive.
 const DEPTH_MAX: usize = 6;
 
 pub(super) fn of(schema: &Value, document: &Value) -> Value {

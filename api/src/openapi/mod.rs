@@ -1,5 +1,5 @@
-//! The interface's description of itself: an OpenAPI 3.1 document made from what the routes promise
-//! (`operation`) and from the schemas of the bodies, and the same as a page for people.
+//! Generates the API reference, as an OpenAPI 3.1 document and as an HTML page. Its sources are the route declarations
+//! (`operation`) and the schemas of the bodies.
 
 mod document;
 mod example;
@@ -16,7 +16,7 @@ use crate::operation::Operation;
 
 pub(crate) use page::POLICY as DOCS_POLICY;
 
-/// Both forms, made when they are first asked for.
+/// The OpenAPI document and the HTML page, each generated on first use.
 #[derive(Default)]
 pub(crate) struct Description {
     operations: OnceLock<Vec<Arc<Operation>>>,
@@ -26,10 +26,10 @@ pub(crate) struct Description {
 }
 
 impl Description {
-    /// Once, when the table of the routes is whole. The routes that serve the description are among
-    /// them, so they cannot be given it.
+    /// Sets the operations. Call this once, when the route table is complete. They cannot be passed to a constructor,
+    /// because they include the routes that serve this description.
     pub(crate) fn set(&self, operations: Vec<Arc<Operation>>) {
-        assert!(self.operations.set(operations).is_ok(), "the table is finished once");
+        assert!(self.operations.set(operations).is_ok(), "the operations are set only once");
     }
 
     fn document(&self) -> &Value {
@@ -37,7 +37,7 @@ impl Description {
             document::of(
                 self.operations
                     .get()
-                    .expect("the table is finished before a request comes"),
+                    .expect("the operations are set before the first request"),
             )
         })
     }
@@ -56,7 +56,7 @@ impl Description {
     }
 }
 
-/// What a reference leads to; what is none is itself.
+/// Resolves a `$ref`. Any other value is returned unchanged.
 fn resolved<'a>(value: &'a Value, document: &'a Value) -> &'a Value {
     let pointer = value["$ref"].as_str().and_then(|reference| reference.strip_prefix('#'));
     pointer.and_then(|pointer| document.pointer(pointer)).unwrap_or(value)

@@ -1,4 +1,4 @@
-//! The document as a page for people: one piece of HTML, no scripts, nothing from elsewhere.
+//! Renders the OpenAPI document as a single HTML page, without scripts or external resources.
 
 use std::fmt::Write;
 
@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use super::example;
 
-/// Nothing but this page's own style.
+/// The Content Security Policy. It allows only the page's inline style.
 pub(crate) const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'; \
                                  frame-ancestors 'none'";
 
@@ -22,7 +22,7 @@ nav li{list-style:none}
 summary{cursor:pointer}
 b{display:inline-block;min-width:4.5em}";
 
-/// What the page leads with, in the document's own order of sections.
+/// Renders the page, with the sections in the same order as in the document.
 pub(super) fn of(document: &Value) -> String {
     let mut page = Page {
         document,
@@ -49,7 +49,7 @@ impl<'a> Page<'a> {
              <meta name=\"viewport\" content=\"width=device-width,initial-scale=1\">\
              <title>{title} {version}</title><style>{STYLE}</style></head>\n<body>\n\
              <header><h1>{title} {version}</h1>\n<p>{}</p>\n\
-             <p>For programs: <a href=\"/openapi.json\">/openapi.json</a></p></header>\n",
+             <p>Machine-readable version: <a href=\"/openapi.json\">/openapi.json</a></p></header>\n",
             prose(text(&info["description"]))
         ));
         let sections = self.sections();
@@ -76,7 +76,7 @@ impl<'a> Page<'a> {
         tags.map(|tag| {
             let name = text(&tag["name"]);
             let mut operations: Vec<_> = all().filter(|(_, _, one)| text(&one["tags"][0]) == name).collect();
-            // The first prefix is the one to use; the other repeats it.
+            // List the preferred `/v1` routes before their aliases under `/api/`.
             operations.sort_by_key(|(_, path, _)| path.starts_with("/api/"));
             (name, operations)
         })
@@ -118,11 +118,11 @@ impl<'a> Page<'a> {
             self.put(if needed {
                 "<h4>Body</h4>\n"
             } else {
-                "<h4>Body, which may be left away</h4>\n"
+                "<h4>Body (optional)</h4>\n"
             });
             self.body(content);
         }
-        self.put("<h4>Answers</h4>\n<table>\n");
+        self.put("<h4>Responses</h4>\n<table>\n");
         for (status, response) in object(&operation["responses"]) {
             self.answer(status, self.resolved(response));
         }
@@ -144,7 +144,7 @@ impl<'a> Page<'a> {
         self.put("</table></details>\n");
     }
 
-    /// What the schema is, and an example of it.
+    /// Renders the type of a body and an example.
     fn body(&mut self, content: &Value) {
         let schema = &content["schema"];
         let example = serde_json::to_string_pretty(&example::of(schema, self.document)).unwrap_or_default();
@@ -203,7 +203,7 @@ impl<'a> Page<'a> {
         self.put("</section>\n");
     }
 
-    /// In a few words, with a link where it has a name.
+    /// Returns a short description of the schema's type, or a link if the schema has a name.
     fn type_of(&self, schema: &Value) -> String {
         if let Some(name) = schema["$ref"].as_str().and_then(|path| path.rsplit('/').next()) {
             return format!("<a href=\"#schema-{name}\">{name}</a>");
@@ -270,7 +270,7 @@ fn escape(text: &str) -> String {
         .replace('"', "&quot;")
 }
 
-/// Text in which `code` is marked as in Markdown.
+/// Converts text to HTML, turning Markdown backticks into code elements.
 fn prose(text: &str) -> String {
     let mut html = String::new();
     for (index, part) in escape(text).split('`').enumerate() {

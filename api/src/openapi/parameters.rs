@@ -1,4 +1,5 @@
-//! How parameters and headers are described, and what headers hold: an operation names them.
+//! OpenAPI descriptions of parameters and headers. Operations list headers by name only, so their schemas are defined
+//! here.
 
 use http::header::{self, HeaderName};
 use quorate_client::wire::schema::{Name, NodeId, Seq};
@@ -14,10 +15,10 @@ use crate::headers::REQUEST_TIMEOUT_MAX_MS;
 use crate::operation::{Need, Operation, Parameter};
 use crate::rate_limit::{RATE_LIMIT, RATE_LIMIT_POLICY};
 
-/// A segment of the path: `{room}` is always a room.
+/// Describes a path parameter. Common names such as `{room}` have a default description.
 ///
 /// # Panics
-/// When neither the operation nor this list says what the segment is.
+/// If neither the operation nor this function describes the parameter.
 pub(super) fn in_path(name: &str, operation: &Operation, schemas: &mut Schemas) -> Value {
     let own = operation.segments.iter().find(|segment| segment.name == name);
     let (schema, about) = match name {
@@ -27,12 +28,12 @@ pub(super) fn in_path(name: &str, operation: &Operation, schemas: &mut Schemas) 
         "seq" => (schemas.one::<Seq>(), "The message's number in its room."),
         "lock" => (schemas.one::<Name>(), "The lock's name, percent-encoded."),
         "id" => (schemas.one::<NodeId>(), "The node's id."),
-        other => panic!("nobody says what {{{other}}} is"),
+        other => panic!("the path parameter {{{other}}} has no description"),
     };
     json!({"name": name, "in": "path", "required": true, "description": about, "schema": schema})
 }
 
-/// A query parameter.
+/// Describes a query parameter.
 pub(super) fn in_query(parameter: &Parameter) -> Value {
     let Parameter {
         name,
@@ -49,10 +50,10 @@ pub(super) fn in_query(parameter: &Parameter) -> Value {
     written
 }
 
-/// A request header.
+/// Describes a request header.
 ///
 /// # Panics
-/// When the header has no meaning here yet.
+/// If the header is not listed here.
 pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
     let position = || json!({"type": "string", "pattern": "^[0-9]+(\\.[0-9]+){2,3}$", "format": "quorate-position"});
     let visible = json!({"type": "string", "minLength": 1, "maxLength": KEY_BYTES_MAX, "pattern": "^[!-~]+$"});
@@ -60,92 +61,92 @@ pub(super) fn in_header(name: &HeaderName, operation: &Operation) -> Value {
         name if *name == X_REQUEST_ID => (
             "X-Request-Id",
             json!({"type": "string"}),
-            "1 to 128 visible ASCII characters; comes back in the answer and stands in the node's log. Absent or \
-             invalid: the node makes one.",
+            "An id of 1 to 128 visible ASCII characters, echoed in the response and written to the node's log. If \
+             it is absent or invalid, the node generates one.",
         ),
         name if *name == X_USER => (
             "X-Quorate-User",
             json!({"type": "string", "pattern": "^[!-~]+$", "format": "quorate-encoded-name"}),
-            "Act as this user, whose name is percent-encoded. Without it, and without a session, root asks.",
+            "The user to act as, percent-encoded. Only with `--auth open` and no token. The default is root.",
         ),
         name if *name == REQUEST_TIMEOUT_MS => (
             "Request-Timeout-Ms",
             json!({"type": "integer", "minimum": 1, "maximum": REQUEST_TIMEOUT_MAX_MS, "default": 5000}),
-            "How long the node may work on it.",
+            "How long the node may work on the request, in milliseconds.",
         ),
         name if *name == X_MIN_POSITION => (
             "X-Quorate-Min-Position",
             position(),
-            "Wait until the node reflects this position, which a node gave.",
+            "A position from an earlier response. The read waits until the node has reached it.",
         ),
         name if *name == LAST_EVENT_ID => (
             "Last-Event-ID",
             position(),
-            "Go on behind the event with this id. Wins over `after`.",
+            "Resume after the event with this id. Takes precedence over `after`.",
         ),
         name if *name == IDEMPOTENCY_KEY => (
             "Idempotency-Key",
             visible,
-            "Unique per caller. What was decided the first time is answered again for 24 hours.",
+            "Makes retries safe. For 24 hours, the same caller with the same key gets the first request's result.",
         ),
         name if *name == IF_LOCK => (
             "If-Lock",
             json!({"type": "string", "pattern": "^[!-:<-~]+; *token=[0-9]{1,19}$", "format": "quorate-if-lock"}),
-            "`NAME;token=N`: only if this lock is held with exactly this token. The name is percent-encoded.",
+            "`NAME;token=N`: apply the write only if this lock is held with this token. The name is percent-encoded.",
         ),
         name if *name == header::RANGE => (
             "Range",
             json!({"type": "string"}),
-            "One range, such as `bytes=0-1023`. Anything else is answered with the whole file.",
+            "One range, such as `bytes=0-1023`. Any other value returns the whole file.",
         ),
         name if *name == header::IF_RANGE => (
             "If-Range",
             json!({"type": "string"}),
-            "The range only if the file has this tag, else the whole file.",
+            "Return the range only if the file has this ETag. Otherwise return the whole file.",
         ),
         name if *name == header::IF_MATCH => (
             "If-Match",
             json!({"type": "string", "pattern": "^(\\*|(W/)?\"[^\" ]*\"( *, *(W/)?\"[^\" ]*\")*)$"}),
-            "Only if the entity has one of these tags; with `*`, if it exists. Weak tags match nothing.",
+            "Write only if the entity has one of these ETags or, with `*`, if it exists. Weak ETags never match.",
         ),
         name if *name == header::IF_NONE_MATCH && operation.method == http::Method::GET => (
             "If-None-Match",
             json!({"type": "string"}),
-            "Tags that the caller has: 304 if the entity still has one of them.",
+            "Return 304 if the entity still has one of these ETags.",
         ),
         name if *name == header::IF_NONE_MATCH => (
             "If-None-Match",
             json!({"type": "string", "enum": ["*"]}),
-            "Only if the entity does not exist.",
+            "Write only if the entity does not exist.",
         ),
         other => panic!("openapi::parameters::in_header does not know {other}"),
     };
     json!({"name": written, "in": "header", "description": about, "schema": schema})
 }
 
-/// A response header, and how it is written.
+/// Describes a response header. Returns its name with the usual capitalization, and its description.
 ///
 /// # Panics
-/// When the header has no meaning here yet.
+/// If the header is not listed here.
 pub(super) fn of_answer(name: &HeaderName) -> (&'static str, Value) {
     let (written, schema, about) = match name {
-        name if *name == X_REQUEST_ID => ("X-Request-Id", json!({"type": "string"}), "The caller's, or a new one."),
-        name if *name == X_NODE => ("X-Quorate-Node", json!({"type": "integer"}), "The node that answers."),
+        name if *name == X_REQUEST_ID => ("X-Request-Id", json!({"type": "string"}), "The id of the request."),
+        name if *name == X_NODE => ("X-Quorate-Node", json!({"type": "integer"}), "The responding node's id."),
         name if *name == X_LEADER => (
             "X-Quorate-Leader",
             json!({"type": "string", "pattern": "^[0-9]*$"}),
-            "The leader's id as this node knows it; empty if it knows none.",
+            "The leader's id according to this node. Empty if no leader is known.",
         ),
         name if *name == X_TERM => ("X-Quorate-Term", json!({"type": "integer"}), "The Raft term."),
         name if *name == X_POSITION => (
             "X-Quorate-Position",
             json!({"type": "string"}),
-            "The state that the answer reflects. Opaque.",
+            "An opaque position that identifies the state that the response reflects.",
         ),
         name if *name == X_LEVEL => (
             "X-Quorate-Level",
             json!({"type": "string", "enum": ["linearizable", "local"]}),
-            "The level served.",
+            "The consistency level at which the read was served.",
         ),
         name if *name == X_SHA256 => (
             "X-Quorate-Sha256",
@@ -155,7 +156,7 @@ pub(super) fn of_answer(name: &HeaderName) -> (&'static str, Value) {
         name if *name == X_ACCEL_BUFFERING => (
             "X-Accel-Buffering",
             json!({"type": "string", "enum": ["no"]}),
-            "Tells nginx to hand each event on at once.",
+            "Tells nginx to forward each event without buffering.",
         ),
         name if *name == header::ETAG => (
             "ETag",
@@ -163,19 +164,19 @@ pub(super) fn of_answer(name: &HeaderName) -> (&'static str, Value) {
             "The entity's revision, or a file's digest, quoted.",
         ),
         name if *name == header::CONTENT_RANGE => {
-            ("Content-Range", json!({"type": "string"}), "`bytes FIRST-LAST/ALL`.")
+            ("Content-Range", json!({"type": "string"}), "`bytes FIRST-LAST/TOTAL`.")
         }
         name if *name == header::LOCATION => (
             "Location",
             json!({"type": "string"}),
-            "Of what was created, or where to go.",
+            "The URL of the created entity, or the target of a redirect.",
         ),
         name if *name == header::LINK => (
             "Link",
             json!({"type": "string"}),
             "`<…>; rel=\"next\"`: the next page, if there is one.",
         ),
-        name if *name == header::RETRY_AFTER => ("Retry-After", json!({"type": "integer"}), "Seconds."),
+        name if *name == header::RETRY_AFTER => ("Retry-After", json!({"type": "integer"}), "Seconds to wait."),
         name if *name == header::WWW_AUTHENTICATE => (
             "WWW-Authenticate",
             json!({"type": "string"}),
@@ -184,18 +185,18 @@ pub(super) fn of_answer(name: &HeaderName) -> (&'static str, Value) {
         name if *name == IDEMPOTENCY_REPLAYED => (
             "Idempotency-Replayed",
             json!({"type": "string", "enum": ["true"]}),
-            "There if this was decided before.",
+            "Present if the result is replayed from an earlier request with the same key.",
         ),
         name if *name == RATE_LIMIT_POLICY => (
             "RateLimit-Policy",
             json!({"type": "string"}),
-            "Where the node limits how often its users ask: the burst, and the seconds in which it is full again \
+            "If the node has a per-user rate limit: the burst size, and the seconds to refill an empty bucket \
              (draft-ietf-httpapi-ratelimit-headers).",
         ),
         name if *name == RATE_LIMIT => (
             "RateLimit",
             json!({"type": "string"}),
-            "The same: how many more may come at once, and the seconds until all may.",
+            "If the node has a per-user rate limit: the requests left, and the seconds until the bucket is full.",
         ),
         other => panic!("openapi::parameters::of_answer does not know {other}"),
     };

@@ -1,4 +1,4 @@
-//! Schemas of the bodies, from the types that are read and written.
+//! Derives the schemas of request and response bodies from their Rust types.
 
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use schemars::transform::{RecursiveTransform, transform_subschemas};
@@ -13,7 +13,7 @@ use crate::problem::{Kind, Written};
 /// Marks a merge patch, where null has a meaning.
 const MERGE_PATCH: &str = "x-merge-patch";
 
-/// Collects schemas, those of requests and those of answers: a field may be optional in one only.
+/// Collects request and response schemas separately, because a field may be optional in only one of the two.
 pub(super) struct Schemas {
     requests: SchemaGenerator,
     answers: SchemaGenerator,
@@ -49,10 +49,10 @@ impl Schemas {
         self.answers.subschema_for::<Written>().into()
     }
 
-    /// All that were referred to, for `components/schemas`.
+    /// Returns all referenced schemas, for `components/schemas`.
     ///
     /// # Panics
-    /// When a type is in requests and in answers, and its two schemas differ: it needs two names.
+    /// If a type has different schemas in requests and in responses. Such a type needs two names.
     pub(super) fn into_components(mut self) -> Map<String, Value> {
         let mut all = self.answers.take_definitions(true);
         for (name, schema) in self.requests.take_definitions(true) {
@@ -81,13 +81,15 @@ impl Schemas {
     }
 }
 
-/// What stands for an absent field in Rust is no default of the patch: absent keeps.
+/// Removes the defaults from the schema of a merge patch. They only represent absent fields in Rust, and an absent
+/// field leaves the value unchanged.
 fn without_defaults(schema: &mut Schema) {
     schema.remove("default");
     transform_subschemas(&mut without_defaults, schema);
 }
 
-/// Rust's widths say nothing to callers; numbers stay exact in every language.
+/// Removes Rust's integer formats, which mean nothing to callers. Limits `uint64` to the values that every language
+/// represents exactly.
 fn exact_numbers(schema: &mut Schema) {
     let format = schema.get("format").and_then(Value::as_str).unwrap_or_default();
     if !format.starts_with("uint") {
@@ -99,10 +101,11 @@ fn exact_numbers(schema: &mut Schema) {
     schema.remove("format");
 }
 
-/// Optional fields are absent, never null, which is what serde's `Option` would also take.
+/// Removes null from the types of optional fields. Serde's `Option` accepts null, but the API requires omitting the
+/// field.
 fn absent_not_null(schema: &mut Schema) {
-    // What is a reference or null is the reference, and one of several types or null one of them.
-    // A word that allows every JSON value, null among them, says so with more than two types.
+    // Reduce "X or null" to X, both in `type` and in `anyOf`. A schema that allows any JSON value lists more than two
+    // types, and keeps null.
     if let Some(Value::Array(types)) = schema.get_mut("type")
         && types.len() == 2
     {

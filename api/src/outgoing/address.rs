@@ -1,4 +1,4 @@
-//! Which addresses are public. The lists follow IANA's registries of addresses for special purposes.
+//! Decides which IP addresses are public. The lists follow IANA's special-purpose address registries.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -15,33 +15,33 @@ const fn v6(a: u16, b: u16, bits: u8) -> Ipv6Net {
 const SPECIAL_V4: [Ipv4Net; 15] = [
     v4(0, 0, 0, 8),       // this network
     v4(10, 0, 0, 8),      // private
-    v4(100, 64, 0, 10),   // shared by a provider's customers
+    v4(100, 64, 0, 10),   // carrier-grade NAT
     v4(127, 0, 0, 8),     // loopback
     v4(169, 254, 0, 16),  // link-local
     v4(172, 16, 0, 12),   // private
-    v4(192, 0, 0, 24),    // protocols
+    v4(192, 0, 0, 24),    // IETF protocol assignments
     v4(192, 0, 2, 24),    // documentation
-    v4(192, 88, 99, 24),  // relays of 6to4
+    v4(192, 88, 99, 24),  // 6to4 relays
     v4(192, 168, 0, 16),  // private
     v4(198, 18, 0, 15),   // benchmarks
     v4(198, 51, 100, 24), // documentation
     v4(203, 0, 113, 24),  // documentation
     v4(224, 0, 0, 3),     // multicast, reserved, broadcast
-    // Looks public, but in Azure it is the machine's own host.
+    // This address looks public, but in Azure it reaches the host of the virtual machine.
     Ipv4Net::new_assert(Ipv4Addr::new(168, 63, 129, 16), 32),
 ];
 
 const GLOBAL_V6: Ipv6Net = v6(0x2000, 0, 3);
 const SPECIAL_V6: [Ipv6Net; 4] = [
-    v6(0x2001, 0, 23),     // protocols, such as Teredo
+    v6(0x2001, 0, 23),     // IETF protocol assignments, such as Teredo
     v6(0x2001, 0xdb8, 32), // documentation
     v6(0x2002, 0, 16),     // 6to4
     v6(0x3fff, 0, 20),     // documentation
 ];
-/// How a network without IPv4 reaches the IPv4 address in the last 32 bits (RFC 6052).
+/// The NAT64 prefix (RFC 6052). An IPv6-only network uses it to reach the IPv4 address in the last 32 bits.
 const NAT64: Ipv6Net = v6(0x64, 0xff9b, 96);
 
-/// Whether it is public, or in a network that the operator allows.
+/// Returns whether the address is public or in a network that the operator has allowed.
 pub(super) fn is_allowed(address: IpAddr, allowed: &[IpNet]) -> bool {
     let address = address.to_canonical();
     is_public(address) || allowed.iter().any(|network| network.contains(&address))

@@ -1,7 +1,7 @@
-//! Requests to URLs that users name. They must not reach into the network that the node stands in.
+//! Sends HTTP requests to user-supplied URLs, and prevents them from reaching the node's private network.
 //!
-//! A name is resolved for each connection, which is then made to the very addresses that were checked. Redirects are not
-//! followed, and no proxy is used: both would choose the address after the check.
+//! The host name is resolved for each connection, and the connection uses exactly the addresses that were checked.
+//! Redirects and proxies are disabled, because both would choose the address after the check.
 
 mod address;
 mod pool;
@@ -26,25 +26,28 @@ use self::address::is_allowed;
 use self::pool::Pool;
 use crate::config::Limits;
 
-/// To resolve, connect and shake hands. Shorter than the whole, so that it is known that nothing was sent.
+/// The time limit for the DNS lookup, connecting and the TLS handshake. It is shorter than `TIMEOUT`, so that a failure
+/// in this phase is known to have sent nothing.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// Until the head of the answer. Its body is never read.
+/// The time limit for receiving the response headers. The response body is never read.
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// Less than servers commonly keep an idle connection: a request that meets their closing has an unknown outcome.
+/// How long an idle connection is kept. This is shorter than the usual time-out of servers, because a request that
+/// races with the server's close has an unknown outcome.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a notification waits while all connections are in use. Then it fails as not sent.
 const PLACE_TIMEOUT: Duration = Duration::from_secs(15);
-/// Names being resolved; more wait. Each holds a thread of the pool that the disk's work needs too, and a socket.
+/// The maximum number of concurrent DNS lookups. Further ones wait. Each holds a socket and a thread of the blocking
+/// pool, which disk IO also needs.
 const LOOKUPS_MAX: usize = 128;
 
 pub(crate) struct Outgoing {
     resolver: Resolver,
     pool: Pool,
-    /// The machine's authorities, loaded for the first request. None: it has none.
+    /// The system's certificate authorities, loaded on the first request. `None` if the system has none.
     trust: OnceCell<Option<Trust>>,
 }
 
-/// A checked URL, and the right to one connection to it.
+/// A validated URL and a permit for one connection to it.
 pub(crate) struct Reserved<'a> {
     url: Url,
     place: pool::Place<'a>,
@@ -55,12 +58,12 @@ pub(crate) struct Answer {
     pub(crate) retry_after: Option<Duration>,
 }
 
-/// The words never have the URL's path or query, which may be secret.
+/// Why a request got no response. The messages never include the URL's path or query, which may be secret.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NoAnswer {
     #[error("the address is not public, and not in the node's --outgoing-allow")]
     Forbidden,
-    /// Certainly nothing was sent.
+    /// The request was certainly not sent.
     #[error("failed to connect: {0}")]
     NotSent(String),
     /// The request may have arrived.
@@ -69,7 +72,7 @@ pub(crate) enum NoAnswer {
 }
 
 impl Outgoing {
-    /// `allowed`: networks that may be reached besides the public ones.
+    /// Creates a client that can reach public addresses and the `allowed` networks.
     pub(crate) fn new(allowed: &[IpNet], limits: &Limits) -> Self {
         Self {
             resolver: Resolver {
@@ -81,16 +84,16 @@ impl Outgoing {
         }
     }
 
-    /// What can be said against a URL without the network.
+    /// Parses the URL and runs the checks that need no network access.
     pub(crate) fn check(&self, url: &str) -> Result<Url, String> {
         let url = Url::parse(url).map_err(|error| format!("not a URL: {error}"))?;
         if !matches!(url.scheme(), "http" | "https") {
-            return Err("it must begin with https:// or http://".to_owned());
+            return Err("the URL must begin with https:// or http://".to_owned());
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err("it must have no user or password: put a secret into its path".to_owned());
+            return Err("the URL must have no user or password: put any secret in its path instead".to_owned());
         }
-        // An address passes no resolver. The parser has brought forms such as 0x7f.1 into the usual one.
+        // A literal IP address bypasses the resolver, so check it here. The parser has normalized forms such as 0x7f.1.
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
         match host.parse::<IpAddr>() {
             Ok(address) if !is_allowed(address, &self.resolver.allowed) => Err(NoAnswer::Forbidden.to_string()),
@@ -98,21 +101,21 @@ impl Outgoing {
         }
     }
 
-    /// One attempt.
+    /// Sends a `POST` request once, without retries.
     pub(crate) async fn post(&self, url: &str, headers: HeaderMap, body: Vec<u8>) -> Result<Answer, NoAnswer> {
         let reserved = tokio::time::timeout(PLACE_TIMEOUT, self.reserve(url)).await;
         let reserved = reserved.map_err(|_| NoAnswer::NotSent("the node has too many outgoing requests".to_owned()))?;
         self.post_to(reserved?, headers, body).await
     }
 
-    /// Waits for the right to a connection, without a time limit.
+    /// Waits for a connection permit, without a time limit.
     pub(crate) async fn reserve(&self, url: &str) -> Result<Reserved<'_>, NoAnswer> {
         let url = self.check(url).map_err(|_| NoAnswer::Forbidden)?;
         let place = self.pool.place(url.origin().ascii_serialization()).await;
         Ok(Reserved { url, place })
     }
 
-    /// One attempt.
+    /// Sends a `POST` request once with a reserved permit, without retries.
     pub(crate) async fn post_to(
         &self,
         Reserved { url, place }: Reserved<'_>,
@@ -134,7 +137,7 @@ impl Outgoing {
         })
     }
 
-    /// Does the slow part of the first request ahead of it.
+    /// Loads the certificate authorities in advance, because that is the slow part of the first request.
     pub(crate) async fn prepare(&self) {
         self.trust().await;
     }
@@ -154,7 +157,7 @@ impl Outgoing {
     }
 }
 
-/// `Retry-After` has seconds or a date. None: it has neither, or the date is past.
+/// Parses `Retry-After`, which holds seconds or a date. Returns `None` if it is invalid or the date has passed.
 fn pause_of(retry_after: &str, now: Timestamp) -> Option<Duration> {
     if let Ok(seconds) = retry_after.parse() {
         return Some(Duration::from_secs(seconds));
@@ -163,7 +166,7 @@ fn pause_of(retry_after: &str, now: Timestamp) -> Option<Duration> {
     date.duration_since(now).try_into().ok()
 }
 
-/// A client that keeps one connection.
+/// Creates a client that keeps at most one connection open.
 fn new_client(resolver: &Resolver, trust: Option<&Trust>) -> reqwest::Result<Client> {
     let builder = match trust {
         Some(trust) => {
@@ -181,7 +184,8 @@ fn new_client(resolver: &Resolver, trust: Option<&Trust>) -> reqwest::Result<Cli
         .timeout(TIMEOUT)
         .pool_idle_timeout(IDLE_TIMEOUT)
         .pool_max_idle_per_host(1)
-        // A request that finds the kept connection after it has begun to connect leaves that attempt running.
+        // If the idle connection becomes available while a request is connecting, that attempt keeps running. So allow
+        // only one attempt at a time.
         .connector_layer(ConcurrencyLimitLayer::new(1))
         .user_agent(concat!("quorate/", env!("CARGO_PKG_VERSION")))
         .build()
@@ -200,7 +204,7 @@ fn no_answer(error: reqwest::Error) -> NoAnswer {
     }
 }
 
-/// The system's, without the addresses that are not allowed.
+/// The system's DNS resolver, with disallowed addresses filtered out.
 #[derive(Clone)]
 struct Resolver {
     allowed: Arc<[IpNet]>,
@@ -213,7 +217,7 @@ impl Resolve for Resolver {
         Box::pin(async move {
             let place = lookups.acquire_owned().await?;
             let found = tokio::task::spawn_blocking(move || {
-                // A look-up cannot be cancelled, so it keeps its place when the request gives up.
+                // A lookup cannot be cancelled, so it keeps its permit even if the request is abandoned.
                 let _place = place;
                 (name.as_str(), 0).to_socket_addrs()
             });
@@ -238,11 +242,11 @@ mod tests {
     #[derive(Default)]
     struct Counts {
         open: AtomicUsize,
-        /// The most that were open when a request arrived.
+        /// The highest number of open connections seen when a request arrived.
         peak: AtomicUsize,
     }
 
-    /// An origin that never closes a connection. Returns its URL.
+    /// Starts a server that never closes a connection. Returns its URL.
     async fn receiver(counts: Arc<Counts>) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/", listener.local_addr().unwrap());
@@ -280,7 +284,7 @@ mod tests {
         for answer in futures::future::join_all(posts).await {
             assert_eq!(answer.unwrap().status, StatusCode::NO_CONTENT);
         }
-        // A connection that is replaced closes while the new one opens.
+        // A replaced connection may still be closing while the new one opens, hence the factor of two.
         let peak = counts.peak.load(Ordering::Relaxed);
         assert!((1..=2 * limits.outgoing_max()).contains(&peak), "{peak} connections");
     }

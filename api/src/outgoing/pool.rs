@@ -1,7 +1,7 @@
-//! Bounds the outgoing connections, idle ones included.
+//! Limits the number of outgoing connections, including idle ones.
 //!
-//! The pool of an HTTP client has no bound over all origins. So each client here serves one request at a time and one
-//! origin, and keeps one connection. Dropping a client closes its connection.
+//! An HTTP client's own pool has no limit across origins. So each client here serves one origin, handles one request at
+//! a time, and keeps one connection. Dropping a client closes its connection.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
@@ -9,26 +9,26 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use reqwest::Client;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
-/// An origin gets one of so many parts of the places, so that one that hangs does not hold up the others.
+/// One origin gets at most `1 / ORIGIN_SHARES` of the permits, so that a hanging server does not block the others.
 const ORIGIN_SHARES: usize = 4;
 
 pub(super) struct Pool {
-    /// One for each request under way. Idle clients use those that are free.
+    /// One permit for each request in progress. Idle clients are kept only while there are free permits to cover them.
     places: Semaphore,
     origin_places_max: usize,
-    /// Held for look-ups, never across an await.
+    /// The lock is held only for lookups, never across an await.
     kept: Mutex<Kept>,
 }
 
 #[derive(Default)]
 struct Kept {
-    /// The places of the origins that have a request under way or waiting.
+    /// The permits of each origin that has a request in progress or waiting.
     origins: HashMap<String, Weak<Semaphore>>,
-    /// Each with its origin, the least recently used first.
+    /// The idle clients with their origins, least recently used first.
     idle: VecDeque<(String, Client)>,
 }
 
-/// The right to one connection.
+/// A permit for one connection.
 pub(super) struct Place<'a> {
     pool: &'a Pool,
     origin: String,
@@ -44,7 +44,7 @@ impl Pool {
         }
     }
 
-    /// Waits in order. The caller bounds the time.
+    /// Waits for a permit, first come first served. The caller must apply a time-out.
     pub(super) async fn place(&self, origin: String) -> Place<'_> {
         let of_origin = self.places_of(&origin).acquire_owned().await;
         let of_all = self.places.acquire().await;
@@ -52,8 +52,8 @@ impl Pool {
             pool: self,
             origin,
             _permits: (
-                of_origin.expect("it is never closed"),
-                of_all.expect("it is never closed"),
+                of_origin.expect("the semaphore is never closed"),
+                of_all.expect("the semaphore is never closed"),
             ),
         }
     }
@@ -74,7 +74,7 @@ impl Pool {
 }
 
 impl Place<'_> {
-    /// An idle client of this origin. None: there is room for a new client now.
+    /// Takes an idle client for this origin. If there is none, frees capacity for a new client and returns `None`.
     pub(super) fn idle_client(&self) -> Option<Client> {
         let idle = &mut self.pool.lock().idle;
         if let Some(index) = idle.iter().rposition(|(origin, _)| *origin == self.origin) {
@@ -86,7 +86,7 @@ impl Place<'_> {
         None
     }
 
-    /// Frees the place, and keeps the client for the origin's next request.
+    /// Releases the permit and keeps the client for the origin's next request.
     pub(super) fn keep(self, client: Client) {
         self.pool.lock().idle.push_back((self.origin, client));
     }

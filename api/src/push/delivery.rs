@@ -1,4 +1,4 @@
-//! One notification on its way to one device. It is sent again only if it was certainly not accepted.
+//! Delivers one notification to one device. It is retried only if it was certainly not accepted.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,16 +18,17 @@ use crate::metrics::Gauged;
 use crate::outgoing::NoAnswer;
 use crate::replica::Level;
 
-/// No attempt begins later than this after the claim.
+/// The time after the claim beyond which no attempt is started.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(300);
-/// Before the second attempt. It doubles with each further one.
+/// The delay before the second attempt. It doubles with each further attempt.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
-/// A notice that is older is read again: the message may be read or redacted by now, or the device signed out.
+/// The age after which a notice is read again. The message may have been read or redacted, or the device signed out.
 const FRESH_FOR: Duration = Duration::from_millis(500);
-/// After so long behind others of its device, and before a repetition, the nodes are asked about feeds again.
+/// The queueing time after which a delivery asks the nodes again whether a feed has delivered the message. It also asks
+/// before each retry.
 const LATE_AFTER: Duration = Duration::from_secs(10);
 
-/// Begins a delivery to each device. The notice must have been claimed.
+/// Starts a delivery to each device. The notice must have been claimed.
 pub(super) fn begin(app: &Arc<App>, mut notice: Notice, read_at: Instant) -> Vec<JoinHandle<()>> {
     let mut begun = Vec::new();
     for target in std::mem::take(&mut notice.targets) {
@@ -61,9 +62,9 @@ struct Delivery {
 }
 
 enum Attempt {
-    /// With the outcome, as the metric names it.
+    /// The delivery is finished, with this outcome label for the metric.
     Over(&'static str),
-    /// Not accepted. The server may have asked for a pause.
+    /// The notification was not accepted. The server may have requested a delay before the retry.
     Again(Option<Duration>),
 }
 
@@ -83,14 +84,14 @@ impl Delivery {
             let turn = timeout_at(end, turn).await;
             let attempt = match turn {
                 Ok(None) => break "silent",
-                // Boxed, so that the many that wait are small.
+                // Box the attempt, so that the futures of the many waiting deliveries stay small.
                 Ok(Some(_places)) if Instant::now() < end => Box::pin(self.attempt()).await,
                 _ => break "expired",
             };
             match attempt {
                 Ok(Attempt::Over(outcome)) => break outcome,
                 Ok(Attempt::Again(asked)) => pause = pause.max(asked.unwrap_or_default()),
-                Err(error) => tracing::debug!(%error, "a notification has to wait"),
+                Err(error) => tracing::debug!(%error, "a notification is delayed by an error"),
             }
             if pause >= end.saturating_duration_since(Instant::now()) {
                 break "expired";
@@ -126,7 +127,7 @@ impl Delivery {
             }
         };
         let status = answer.status.as_u16();
-        tracing::debug!(%user, origin, status, "a notification was answered");
+        tracing::debug!(%user, origin, status, "the push endpoint responded");
         Ok(match status {
             200..=299 => {
                 app.push.lanes.note_accepted(origin, Instant::now().into_std());
@@ -135,12 +136,12 @@ impl Delivery {
             404 | 410 => {
                 let target = self.target.clone();
                 if let Err(error) = propose(app, ForgetDevice { user, target }.into()).await {
-                    tracing::debug!(%error, "a device that is gone stays until its next notification");
+                    tracing::debug!(%error, "failed to remove an expired device; its next notification retries");
                 }
                 Attempt::Over("gone")
             }
             408 | 429 | 503 => Attempt::Again(answer.retry_after),
-            // The server, or one behind it, may have failed after it had passed the notification on.
+            // The server, or one behind it, may have failed after forwarding the notification.
             500.. => Attempt::Over("unknown"),
             _ => Attempt::Over("refused"),
         })
@@ -154,7 +155,7 @@ impl Delivery {
     async fn is_still_due(&mut self) -> Result<bool, Trouble> {
         let due = &[self.notice.due];
         if self.read_at.elapsed() >= FRESH_FOR {
-            // This node may have been cut off since its claim.
+            // Use a linearizable read, because this node may have been partitioned since its claim.
             let now = ask(&self.app, GetNotices { due }, Level::Linearizable).await?.pop();
             let Some(notice) = now.filter(|notice| notice.targets.contains(&self.target)) else {
                 return Ok(false);
@@ -184,5 +185,5 @@ fn payload(notice: &Notice) -> Vec<u8> {
             Reason::Message => wire::NotificationReason::Message,
         },
     };
-    serde_json::to_vec(&notification).expect("it has only texts and numbers")
+    serde_json::to_vec(&notification).expect("a notification has only strings and numbers")
 }

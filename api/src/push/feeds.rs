@@ -1,7 +1,7 @@
-//! Whether a feed has told a user of a message, on any node.
+//! Finds out whether a feed on any node has delivered a message to a user.
 //!
-//! Presence cannot say it: it shows somebody as online for a minute after the last feed has closed. So the sender asks the
-//! other nodes when something is due. A node that does not answer counts as having no feeds.
+//! Presence is too imprecise for this, because it shows a user as online for a minute after their last feed closes. So
+//! the sender asks the other nodes when a notification is due. A node that does not reply counts as having no feeds.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard};
@@ -16,16 +16,18 @@ use tokio::sync::broadcast::error::RecvError;
 use crate::app::App;
 use crate::presence::Whisper;
 
-/// Users in one question: its answer stays below 64 KiB.
+/// The maximum number of users in one question, which keeps the reply below 64 KiB.
 pub(super) const ASKED_MAX: usize = 1024;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// For nodes that have missed that time and not answered since: a dead one must not slow every notification down.
+/// The shorter time-out for nodes that have missed `ANSWER_TIMEOUT` and not replied since. It keeps a dead node from
+/// delaying every notification.
 const SILENT_TIMEOUT: Duration = Duration::from_millis(200);
-/// Answers that wait for those who asked. The oldest are lost.
+/// The capacity of the queue of replies. When it is full, the oldest are dropped.
 const ANSWERS_MAX: usize = 128;
-/// How long it is remembered how far a closed feed had come: well beyond a failover.
+/// How long the progress of a closed feed is remembered. This is much longer than a failover.
 const CLOSED_LASTS: Duration = Duration::from_secs(60);
-/// Beyond so many users, closed feeds are forgotten at once. Open ones are bounded as requests are.
+/// With more users than this, closed feeds are forgotten immediately. The request limits bound the number of open
+/// feeds.
 const USERS_MAX: usize = 100_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -38,23 +40,24 @@ pub(crate) struct Question {
 pub(crate) struct Answer {
     nonce: u64,
     node: u64,
-    /// Users, each with the revision through which feeds tell them.
+    /// Pairs of a user and the revision up to which feeds cover that user. It is `u64::MAX` while a feed is open.
     told: Vec<(u64, u64)>,
 }
 
-/// The feeds of this node.
+/// The open and recently closed feeds of this node.
 pub(crate) struct Feeds {
-    /// Held for look-ups, never across an await.
+    /// The lock is held only for lookups, never across an await.
     users: Mutex<HashMap<UserId, Followed>>,
     answers: broadcast::Sender<Answer>,
-    /// The nodes that have answered since one failed to. None: none has failed. Held for a look-up.
+    /// The nodes that have replied during or since the last question that timed out. `None` if no question has timed
+    /// out. The lock is held only for a lookup.
     answering: Mutex<Option<BTreeSet<u64>>>,
 }
 
 #[derive(Default)]
 struct Followed {
     open: usize,
-    /// How far closed feeds had come. A long poll closes with every message that it tells.
+    /// The highest revision that a closed feed has delivered. A long poll closes each time it delivers a message.
     told: Revision,
     closed: Option<Instant>,
 }
@@ -108,7 +111,7 @@ impl Feeds {
         if let Some(answering) = self.answering().as_mut() {
             answering.insert(answer.node);
         }
-        // Mostly another node has asked.
+        // Usually nothing is waiting for this reply, because another node asked the question.
         let _ = self.answers.send(answer);
     }
 
@@ -121,7 +124,7 @@ impl Feeds {
     }
 }
 
-/// Those that no feed tells or has told. At most [`ASKED_MAX`] at once.
+/// Returns the notifications whose messages no feed is delivering or has delivered. Pass at most [`ASKED_MAX`] at once.
 pub(super) async fn untold(app: &App, due: &[Due]) -> Vec<Due> {
     let users: BTreeSet<u64> = due.iter().map(|due| due.mark.user.0).collect();
     let (nonce, users) = (rand::random(), users.into_iter().collect());

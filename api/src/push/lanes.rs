@@ -1,5 +1,5 @@
-//! Who waits for whom. A device gets its notifications one by one, and neither a user nor a server takes more than a share
-//! of the places, so a slow endpoint holds up only itself.
+//! Orders and limits push deliveries. A device receives its notifications one at a time. Each user and each server can
+//! take only a share of the permits, so a slow endpoint delays only its own notifications.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -8,20 +8,22 @@ use std::time::{Duration, Instant};
 use quorate_state_machine::UserId;
 use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
 
-/// Requests at once, in all, to one origin and for one user. More wait.
+/// The maximum number of concurrent requests: in total, to one origin, and for one user. Further requests wait.
 const REQUESTS_MAX: usize = 512;
 const ORIGIN_REQUESTS_MAX: usize = 64;
 const USER_REQUESTS_MAX: usize = 4;
-/// Notifications that wait or are under way, of some 4 KiB each. One more is dropped.
+/// The maximum number of notifications that are waiting or in progress, at about 4 KiB each. Further ones are dropped.
 const PENDING_MAX: usize = 16_384;
 const ORIGIN_PENDING_MAX: usize = 4096;
 const USER_PENDING_MAX: usize = 1024;
 const DEVICE_PENDING_MAX: usize = 256;
-/// The second half of an origin's places, and of all, is for users who have fewer than so many pending.
+/// Only users with fewer than this many pending notifications may use the second half of the total and per-origin
+/// capacity.
 const MODEST: usize = 20;
-/// An origin that has accepted something so recently is at work, not stuck.
+/// An origin that has accepted a notification within this time is making progress and is not considered stuck.
 const AT_WORK_FOR: Duration = Duration::from_secs(1);
-/// Late notifications for which the nodes are asked about feeds at once. More wait, so that whispers are not crowded out.
+/// The maximum number of delayed notifications that recheck the feeds at once. Further ones wait, so that they do not
+/// crowd out other gossip.
 const SECOND_LOOKS_MAX: usize = 32;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -29,7 +31,7 @@ enum Key {
     All,
     Origin(String),
     User(UserId),
-    /// By its URL.
+    /// A device, identified by its user and URL.
     Device(UserId, String),
 }
 
@@ -45,21 +47,21 @@ impl Key {
     }
 }
 
-/// Exists while something is pending in it.
+/// The state of one key. It exists only while the key has pending notifications.
 #[derive(Default)]
 struct Lane {
     pending: usize,
-    /// Of an origin.
+    /// For an origin, the last time that it accepted a notification.
     accepted_at: Option<Instant>,
-    /// Of all, of an origin and of a user.
+    /// The permits for concurrent requests. `None` for a device.
     requests: Option<Arc<Semaphore>>,
-    /// Of a device: closes when its newest ticket is dropped.
+    /// For a device, a channel that closes when its newest ticket is dropped.
     last: Option<oneshot::Receiver<()>>,
 }
 
 #[derive(Clone)]
 pub(super) struct Lanes {
-    /// Held for look-ups, never across an await.
+    /// The lock is held only for lookups, never across an await.
     lanes: Arc<Mutex<HashMap<Key, Lane>>>,
     pub(super) second_looks: Arc<Semaphore>,
 }
@@ -74,7 +76,7 @@ impl Default for Lanes {
 }
 
 impl Lanes {
-    /// None: a bound is reached.
+    /// Queues a notification and returns its ticket, or `None` if a limit is reached.
     pub(super) fn enter(&self, user: UserId, origin: &str, url: &str) -> Option<Ticket> {
         let (origin, device) = (Key::Origin(origin.to_owned()), Key::Device(user, url.to_owned()));
         let keys = [Key::All, origin.clone(), Key::User(user), device.clone()];
@@ -116,7 +118,8 @@ impl Lanes {
         }
     }
 
-    /// It works off more than any one user can have caused. What is due for it is then safer in the journal.
+    /// Returns whether the origin is working through a larger backlog than one user can cause. Further notifications
+    /// for it should then stay in the journal, where a crash cannot lose them.
     pub(super) fn is_busy(&self, origin: &str, now: Instant) -> bool {
         self.lock().get(&Key::Origin(origin.to_owned())).is_some_and(|lane| {
             lane.pending > USER_PENDING_MAX && lane.accepted_at.is_some_and(|at| at + AT_WORK_FOR > now)
@@ -128,7 +131,7 @@ impl Lanes {
     }
 }
 
-/// The place of one notification for one device, until it is dropped.
+/// The queue slot of one notification for one device, released when it is dropped.
 pub(super) struct Ticket {
     lanes: Lanes,
     keys: [Key; 4],
@@ -141,17 +144,17 @@ impl Ticket {
     /// Waits for the device's earlier notifications.
     pub(super) async fn turn(&mut self) {
         if let Some(before) = &mut self.before {
-            // Nothing is ever sent: it is closed.
+            // No value is ever sent. The channel closes when the earlier ticket is dropped.
             let _ = before.await;
             self.before = None;
         }
     }
 
-    /// Waits for the right to make a request.
+    /// Waits for the user, origin and global permits that a request needs.
     pub(super) async fn places(&self) -> [SemaphorePermit<'_>; 3] {
         let [user, origin, all] = &self.requests;
         [user.acquire().await, origin.acquire().await, all.acquire().await]
-            .map(|place| place.expect("it is never closed"))
+            .map(|place| place.expect("the semaphore is never closed"))
     }
 }
 
@@ -203,7 +206,7 @@ mod tests {
         let now = Instant::now();
         assert!(
             !lanes.is_busy("slow", now),
-            "nobody waits for a server that accepts nothing"
+            "a server that accepts nothing is stuck, not busy"
         );
         lanes.note_accepted("slow", now);
         assert!(lanes.is_busy("slow", now) && !lanes.is_busy("slow", now + AT_WORK_FOR));

@@ -1,7 +1,7 @@
-//! Notifications for users who have no feed open (docs/adr/0021-notifications.md).
+//! Push notifications for users who have no feed open (docs/adr/0021-notifications.md).
 //!
-//! Start at `sender`, which follows the journal on the leader and claims what is due. `delivery` takes one notification to
-//! one device, within the bounds of `lanes`.
+//! Start at `sender`, which follows the journal on the leader and claims the notifications that are due. `delivery`
+//! sends one notification to one device, within the limits of `lanes`.
 
 mod delivery;
 pub(crate) mod feeds;
@@ -25,9 +25,9 @@ use self::web_push::Vapid;
 use crate::app::App;
 use crate::replica::{Level, ReadOptions, ReplicaError, WriteOptions};
 
-/// For a read or a write of the node's own.
+/// The time-out for reads and writes that the node makes on its own behalf.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a node that stops goes on with what it has claimed.
+/// How long a node that is shutting down keeps sending the notifications that it has claimed.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) struct Push {
@@ -42,7 +42,7 @@ pub(crate) struct Push {
 
 impl Push {
     pub(crate) fn new(registry: &Registry) -> Self {
-        let outcomes = Opts::new("quorate_notifications_total", "Notifications, by what became of them.");
+        let outcomes = Opts::new("quorate_notifications_total", "Notifications, by outcome.");
         let outcomes = IntCounterVec::new(outcomes, &["outcome"]).expect("the names are valid");
         let pending = IntGauge::new(
             "quorate_notifications_pending",
@@ -52,7 +52,7 @@ impl Push {
         registry
             .register(Box::new(outcomes.clone()))
             .and_then(|()| registry.register(Box::new(pending.clone())))
-            .expect("a registry serves one router");
+            .expect("each router has its own registry");
         Self {
             feeds: Feeds::default(),
             lanes: Lanes::default(),
@@ -63,11 +63,11 @@ impl Push {
         }
     }
 
-    /// No other node will send what this one has claimed.
+    /// Waits briefly for the claimed notifications to be sent at shutdown, because no other node will send them.
     pub(crate) async fn finish(&self) {
         self.tasks.close();
         if tokio::time::timeout(FINISH_TIMEOUT, self.tasks.wait()).await.is_err() {
-            tracing::warn!(pending = self.pending.get(), "giving up notifications");
+            tracing::warn!(pending = self.pending.get(), "dropping unsent notifications");
         }
     }
 
@@ -76,7 +76,7 @@ impl Push {
     }
 }
 
-/// Why the store did not do what the node asked for.
+/// An error of an operation that the node performs on its own behalf.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Trouble {
     #[error("{}", .0.detail)]
@@ -91,7 +91,7 @@ async fn ask<Q: Ask>(app: &App, question: Q, level: Level) -> Result<Q::Answer, 
     ask_from(app, question, level, None).await
 }
 
-/// A read of the node's own, as root.
+/// Runs a query as root, on the node's own behalf.
 pub(crate) async fn ask_from<Q: Ask>(
     app: &App,
     question: Q,
@@ -111,7 +111,7 @@ pub(crate) async fn propose(app: &App, command: Command) -> Result<(), Trouble> 
     propose_if(app, command, Conditions::default()).await.map(drop)
 }
 
-/// A write of the node's own, as root.
+/// Proposes a command as root, on the node's own behalf.
 pub(crate) async fn propose_if(
     app: &App,
     command: Command,

@@ -1,4 +1,4 @@
-//! Quiet hours, by the clock of the user's time zone.
+//! Quiet hours, which are evaluated in the user's time zone.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -8,7 +8,7 @@ use quorate_state_machine::push::QuietHours;
 use crate::problem::{Problem, cut};
 
 pub(super) fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
-    // Only during an upgrade can another node have known more zones.
+    // The zone can be unknown only during an upgrade, if a node with a newer zone database accepted it.
     let zone = TimeZone::get(&hours.time_zone).unwrap_or(TimeZone::UTC);
     let time = zone.to_datetime(now);
     hours.contain(u16::from(time.hour().unsigned_abs()) * 60 + u16::from(time.minute().unsigned_abs()))
@@ -16,7 +16,9 @@ pub(super) fn is_quiet(hours: &QuietHours, now: Timestamp) -> bool {
 
 pub(crate) fn parse(hours: wire::QuietHours) -> Result<QuietHours, Problem> {
     let (Some(from_minute), Some(to_minute)) = (minute_of(&hours.from), minute_of(&hours.to)) else {
-        return Err(Problem::bad_request("quiet_hours: from and to are times such as 07:30"));
+        return Err(Problem::bad_request(
+            "quiet_hours: from and to must be times such as 07:30",
+        ));
     };
     let hours = QuietHours {
         from_minute,

@@ -1,6 +1,6 @@
-//! The leader follows the journal, claims what is due, and hands it to deliveries.
+//! Follows the journal on the leader, claims the notifications that are due, and starts their deliveries.
 //!
-//! Being the leader only saves work. What keeps two nodes from sending the same is the claim.
+//! Running only on the leader just saves work. The claim is what prevents two nodes from sending the same notification.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
@@ -16,22 +16,24 @@ use super::{Trouble, ask, delivery, feeds, propose};
 use crate::app::App;
 use crate::replica::{Level, RaftState, ReplicaError};
 
-/// By the clock, so that no write has to wake this task.
+/// The polling interval. The task polls so that writes do not have to wake it.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// A message waits for receipts, which the leader gathers for a second. After a failover, feeds come back meanwhile.
+/// The delay before a message causes notifications. It leaves time for read receipts, which the leader batches for a
+/// second, and for feeds to reconnect after a failover.
 const GRACE: Duration = Duration::from_secs(2);
-/// Notifications in one claim: what is lost if the node dies right after it.
+/// The maximum number of notifications in one claim. They are lost if the node dies right after claiming them.
 const CLAIMED_MAX: usize = 64;
-/// The next claim waits for the deliveries of the last one, but no longer than this.
+/// The maximum time that a claim waits for the deliveries of the previous claim.
 const PACE: Duration = Duration::from_millis(100);
-/// How long a claim waits for a push service that works off a backlog, as after a call to a large room.
+/// How long a claim waits for a push service that is working through a backlog, for example after a mention of a large
+/// room.
 const BUSY_WAIT: Duration = Duration::from_secs(1);
-/// While the store changes and nothing is due, the mark is moved so often: the next leader reads on from there.
+/// How often the mark is advanced while the store changes but nothing is due. The next leader resumes from the mark.
 const KEEP_UP_EVERY: Duration = Duration::from_secs(10);
-/// How long a claim without an answer is repeated. If it was committed after all, its notifications are lost then.
+/// How long a claim is retried while it gets no response. If it was committed after all, its notifications are lost.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Runs for as long as the node serves.
+/// Sends notifications whenever this node is the leader, until the node shuts down.
 pub(crate) async fn run(app: Weak<App>) {
     let mut sender = None;
     loop {
@@ -42,7 +44,7 @@ pub(crate) async fn run(app: Weak<App>) {
         if !leads(&app) || !app.replica.has_devices() {
             sender = None;
         } else if let Err(error) = sender.get_or_insert_with(Sender::new).catch_up(&app).await {
-            tracing::debug!(%error, "notifications have to wait");
+            tracing::debug!(%error, "notifications are delayed by an error");
         }
     }
 }
@@ -65,12 +67,12 @@ async fn room_for(app: &App, notices: &[Notice]) {
 }
 
 struct Sender {
-    /// The store's revision at each look within the grace.
+    /// The store's revision at each poll within the grace period.
     seen: VecDeque<(Instant, Revision)>,
-    /// Nothing is due up to here.
+    /// The mark up to which all notifications have been handled.
     done: Mark,
     claimed_at: Instant,
-    /// Of the last claim.
+    /// The deliveries of the last claim.
     deliveries: Vec<JoinHandle<()>>,
 }
 
@@ -84,7 +86,7 @@ impl Sender {
         }
     }
 
-    /// Deals with all messages whose grace is over.
+    /// Handles all messages whose grace period is over.
     async fn catch_up(&mut self, app: &Arc<App>) -> Result<(), Trouble> {
         let now = Instant::now();
         self.seen.push_back((now, app.replica.status().position.revision));
@@ -103,7 +105,7 @@ impl Sender {
                     claimed = self.send(app, claimed, part).await?;
                 }
             }
-            // The next leader must not send what a feed has told.
+            // Also claim the skipped notifications, so that the next leader does not send what a feed has delivered.
             let passed_over = due.last().is_some_and(|last| last.mark > claimed);
             if claimed < end && (passed_over || self.claimed_at.elapsed() >= KEEP_UP_EVERY) {
                 self.claim(app, claimed, end).await?;
@@ -113,10 +115,10 @@ impl Sender {
         Ok(())
     }
 
-    /// Returns how far it has claimed.
+    /// Claims the notifications and starts their deliveries. Returns the mark up to which it has claimed.
     async fn send(&mut self, app: &Arc<App>, from: Mark, due: &[Due]) -> Result<Mark, Trouble> {
         let to = due.last().expect("no chunk is empty").mark;
-        // Whatever takes time comes before the claim, where the node's death loses nothing.
+        // Do all slow work before the claim, while a crash of this node would lose nothing.
         let _ = timeout(PACE, join_all(std::mem::take(&mut self.deliveries))).await;
         app.outgoing.prepare().await;
         let notices = ask(app, GetNotices { due }, Level::Local).await?;

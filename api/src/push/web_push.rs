@@ -1,4 +1,5 @@
-//! A request to a browser's push service (RFC 8030): encrypted for the browser (RFC 8291), signed by the cluster (RFC 8292).
+//! Builds requests to a browser's push service (RFC 8030), encrypted for the browser (RFC 8291) and signed by the
+//! cluster (RFC 8292).
 
 use std::ops::Range;
 
@@ -19,28 +20,28 @@ use crate::app::App;
 use crate::problem::Problem;
 use crate::replica::Level;
 
-/// Some push services refuse a token that names no contact at all.
+/// A placeholder contact. Some push services refuse a token that has none.
 const NO_CONTACT: &str = "mailto:nobody@quorate.invalid";
-/// How long the push service keeps a notification for a device that is off.
+/// How long the push service keeps a notification for a device that is offline.
 const TTL_S: u32 = 24 * 60 * 60;
-/// A token is used for one such period and is valid for two: well within the 24 hours of RFC 8292.
+/// A token is used for one period and is valid for two, which is well within the 24 hours that RFC 8292 allows.
 const TOKEN_PERIOD_S: i64 = 6 * 60 * 60;
-/// The least used go, and are signed again.
+/// The capacity of the token cache. The least used tokens are evicted, and signed again when they are needed.
 const TOKENS_MAX: usize = 256;
-/// Where the size of records stands in a body (RFC 8188, section 2.1).
+/// The location of the record size in an encrypted body (RFC 8188, section 2.1).
 const RECORD_SIZE_AT: Range<usize> = 16..20;
 const RECORD_SIZE: u32 = 4096;
 
 pub(crate) struct Vapid {
-    /// Uncompressed, in base64url.
+    /// The public key as an uncompressed point, in base64url.
     pub(crate) public_key: String,
     key: EncodingKey,
     contact: String,
-    /// By origin and period.
+    /// Cached `Authorization` values, by origin and period.
     tokens: Cache<(String, i64), HeaderValue>,
 }
 
-/// The cluster's key, which is made when it is first needed.
+/// Returns the cluster's signing key, generating it on first use.
 pub(crate) async fn vapid(app: &App) -> Result<&Vapid, Trouble> {
     app.push.vapid.get_or_try_init(|| load(app)).await
 }
@@ -51,7 +52,7 @@ async fn load(app: &App) -> Result<Vapid, Trouble> {
         let made = EcdsaKeyPair::generate(&ES256).and_then(|pair| pair.to_pkcs8v1());
         let key = PushKey(made.map_err(|_| Trouble::Key)?.as_ref().to_vec());
         propose(app, KeepPushKey { key }.into()).await?;
-        // Another node may have been first.
+        // Read the key back, because another node may have stored its own first.
         kept = ask(app, GetPushKey, Level::Linearizable).await?;
     }
     let PushKey(key) = kept.ok_or(Trouble::Key)?;
@@ -65,7 +66,7 @@ async fn load(app: &App) -> Result<Vapid, Trouble> {
 }
 
 impl Vapid {
-    /// Headers and body.
+    /// Returns the headers and the encrypted body of a push request.
     pub(super) fn request(
         &self,
         origin: &str,
@@ -74,7 +75,7 @@ impl Vapid {
     ) -> Result<(HeaderMap, Vec<u8>), Trouble> {
         let browser = PublicKey::from_sec1_bytes(&keys.p256dh).map_err(|_| Trouble::Key)?;
         let mut body = web_push_native::encrypt(payload, &browser, &keys.auth.into()).map_err(|_| Trouble::Key)?;
-        // The library writes the size of the one record, but RFC 8291, section 4, asks for a greater number.
+        // The library writes the exact size of the single record, but RFC 8291, section 4, requires a larger value.
         body[RECORD_SIZE_AT].copy_from_slice(&RECORD_SIZE.to_be_bytes());
         let mut headers = HeaderMap::new();
         headers.insert(header::AUTHORIZATION, self.authorization(origin)?);
@@ -104,8 +105,8 @@ pub(crate) fn parse_keys(keys: &wire::WebPushKeys) -> Result<WebPushKeys, Proble
     let p256dh = bytes::<65>(&keys.p256dh).filter(|point| PublicKey::from_sec1_bytes(point).is_ok());
     let bad = |what: &str| Problem::bad_request(format!("web_push: {what} in base64url"));
     Ok(WebPushKeys {
-        p256dh: p256dh.ok_or_else(|| bad("p256dh is an uncompressed point of P-256"))?,
-        auth: bytes(&keys.auth).ok_or_else(|| bad("auth is 16 bytes"))?,
+        p256dh: p256dh.ok_or_else(|| bad("p256dh must be an uncompressed P-256 point"))?,
+        auth: bytes(&keys.auth).ok_or_else(|| bad("auth must be 16 bytes"))?,
     })
 }
 

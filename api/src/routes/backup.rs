@@ -1,4 +1,4 @@
-//! The whole state, for whoever copies it away: a node holds it for a while and hands it out in pieces.
+//! Routes for downloading a backup. A node holds a copy of its whole state for a while and serves it in pieces.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -21,11 +21,11 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Cluster")
         .add(
-            Operation::read("/v1/backup", "beginBackup", "Hold the state for a backup")
+            Operation::read("/v1/backup", "beginBackup", "Start a backup")
                 .about(
-                    "The answering node holds its state as it is now, and hands it out in pieces. It gives it up when nobody \
-                     has asked for a piece for ten minutes, after a day, when its disk fills up, and when it restarts: \
-                     then begin again. It holds two at a time.",
+                    "The responding node holds a copy of its current state and serves it in pieces. It releases the \
+                     copy after ten minutes without a request for a piece, after one day, when its disk fills up, or \
+                     when it restarts. In that case, start again. A node holds at most two backups at a time.",
                 )
                 .without_min_position()
                 .admin()
@@ -36,10 +36,10 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::read(
                 "/v1/backup/{backup}/{piece}",
                 "getBackupPiece",
-                "Get a piece of a state that is held",
+                "Download a piece of a backup",
             )
-            .about("Only the node that holds it has the pieces. Each may be asked for again, in any order.")
-            .segment::<wire::schema::Name>("backup", "The `backup` of the answer that began it.")
+            .about("Ask the node that started the backup. Pieces can be requested repeatedly and in any order.")
+            .segment::<wire::schema::Name>("backup", "The `backup` id returned when the backup was started.")
             .segment::<wire::schema::Seq>("piece", "The piece's number, from 1.")
             .without_min_position()
             .admin()
@@ -72,7 +72,7 @@ async fn begin(call: Call) -> Result<Response, Problem> {
 }
 
 async fn piece(call: Call) -> Result<Response, Problem> {
-    // `level` is taken, as by every read, but a piece is what it is.
+    // `level` is accepted as on every read, but has no effect on a piece.
     let params = call.params()?;
     call.read_intent(&params)?;
     let intent = call.admin_intent(&params)?;

@@ -1,4 +1,4 @@
-//! The feed of all changes, and what groups and hooks share with it.
+//! The route of the change feed, and the parameter parsing that consumer groups and hooks share with it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,28 +26,28 @@ const COUNT_DEFAULT: u32 = 100;
 const POSITION: Parameter = Parameter::optional(
     "position",
     || json!({"type": "string", "pattern": r"^(now|start|[0-9]+\.[0-9]+\.[0-9]+(\.[0-9]+)?)$", "default": "now"}),
-    "`now`, `start` (the oldest change that is kept), or the position of an earlier answer.",
+    "Where to begin: `now`, `start` (the oldest retained change), or the position from an earlier response.",
 );
 const LIMIT: Parameter = Parameter::optional(
     "limit",
     || json!({"type": "integer", "minimum": 1, "maximum": DELIVERIES_MAX, "default": COUNT_DEFAULT}),
-    "At most so many changes.",
+    "The maximum number of changes to return.",
 );
 const ROOM: Parameter = Parameter::optional(
     "room",
     || json!({"type": "string", "minLength": 1, "maxLength": 128, "format": "quorate-name"}),
-    "Only this room.",
+    "Return only the changes of this room.",
 );
 const EVENTS: Parameter = Parameter::optional(
     "events",
     || json!({"type": "string", "pattern": "^[a-z_]+(,[a-z_]+)*$", "examples": ["message,record"]}),
-    "Only these events, separated by commas.",
+    "Return only these kinds of events, separated by commas.",
 );
 
 pub(super) fn routes(table: Table) -> Table {
     table.section("Changes").add(
         Operation::read("/v1/changes", "listChanges", "Read every change of the store, in order")
-            .about("For admins and services. Ask again with the `position` of the answer, at once if it says `more`.")
+            .about("For admins and services. Repeat with the returned `position`, immediately if `more` is true.")
             .query(&[POSITION, LIMIT, WAIT_MS, ROOM, EVENTS])
             .answers::<wire::ChangePage>(200)
             .errors(&[Code::Forbidden, Code::NotFound, Code::Conflict]),
@@ -87,7 +87,7 @@ async fn list(call: Call) -> Result<Response, Problem> {
     Ok(reply::json_bytes(StatusCode::OK, page.end()).with_position(read.position))
 }
 
-/// How many changes one answer may have.
+/// Validates the requested number of changes per response, and applies the default.
 pub(super) fn count(what: &str, asked: Option<u64>) -> Result<u32, Problem> {
     let count = asked.map_or(Some(COUNT_DEFAULT), |asked| asked.try_into().ok());
     count
@@ -96,7 +96,7 @@ pub(super) fn count(what: &str, asked: Option<u64>) -> Result<u32, Problem> {
 }
 
 pub(super) fn start(text: &str) -> Result<Start, Problem> {
-    let bad = |_| Problem::bad_request("position must be now, start or the position of an earlier answer");
+    let bad = |_| Problem::bad_request("position must be now, start or the position from an earlier response");
     match text {
         "now" => Ok(Start::Now),
         "start" => Ok(Start::Oldest),

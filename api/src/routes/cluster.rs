@@ -1,4 +1,4 @@
-//! The cluster as a whole. Which nodes there are to be is in `nodes`.
+//! Routes for the cluster as a whole. The routes that add and remove nodes are in `nodes`.
 
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
@@ -24,14 +24,14 @@ pub(super) fn routes(table: Table) -> Table {
         .section("Cluster")
         .add(
             Operation::read("/v1/cluster", "getCluster", "Show the cluster as this node sees it")
-                .about("It answers without a quorum.")
+                .about("Works without a quorum.")
                 .without_min_position()
                 .answers::<wire::Cluster>(200),
             get,
         )
         .add(
-            Operation::post("/v1/cluster/transfer", "transferLeadership", "Hand leadership over")
-                .about("To the voter `to`, else to the one whose log is furthest. It answers when that one leads.")
+            Operation::post("/v1/cluster/transfer", "transferLeadership", "Transfer leadership")
+                .about("Makes `to` the leader, by default the most up-to-date voter. Responds once that node leads.")
                 .optional_json::<wire::Transfer>()
                 .admin()
                 .answers::<wire::NewLeader>(200),
@@ -41,7 +41,7 @@ pub(super) fn routes(table: Table) -> Table {
             Operation::post(
                 "/v1/cluster/snapshot",
                 "takeSnapshot",
-                "Begin a snapshot of the asked node",
+                "Start a snapshot on the node that receives the request",
             )
             .optional_json::<Nothing>()
             .admin()
@@ -52,7 +52,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             Operation::read("/v1/cluster/verify", "verifyCluster", "Compare the states of all nodes")
-                .about("Each node hashes its whole state after one entry of the log: give it the time that takes.")
+                .about("Each node hashes its whole state at the same log entry. Allow a long enough time-out.")
                 .without_min_position()
                 .admin()
                 .answers::<wire::Verification>(200),
@@ -60,9 +60,9 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// The cluster as this node sees it. It answers without a quorum, which is when it is asked.
+/// Returns the cluster as this node sees it. It works without a quorum, because that is when operators need it most.
 pub(super) async fn get(call: Call) -> Result<Response, Problem> {
-    // `level` is taken, as by every read, but there is only one: what this node knows.
+    // `level` is accepted as on every read, but the response always shows this node's local view.
     let params = call.params()?;
     let intent = call.read_intent(&params)?.authenticated(&call).await?;
     let cluster = call.app.replica.cluster(intent.options.deadline).await;
@@ -70,7 +70,7 @@ pub(super) async fn get(call: Call) -> Result<Response, Problem> {
     Ok(response.with(X_LEVEL, HeaderValue::from_static("local")))
 }
 
-/// Hands leadership over, and answers when another node leads.
+/// Transfers leadership, and responds once the new leader has taken over.
 pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
     let wire::Transfer { to } = call.json_or_default()?;
     to.map_or(Ok(()), |to| checks::node_id("to", to))?;
@@ -81,17 +81,17 @@ pub(super) async fn transfer(call: Call) -> Result<Response, Problem> {
     reply::json(StatusCode::OK, &wire::NewLeader { leader })
 }
 
-/// A body without a field, and an answer that has nothing to say yet.
+/// An empty JSON object.
 #[derive(Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct Nothing {}
 
-/// Begins a snapshot of this node, whether it leads or not.
+/// Starts a snapshot on this node, whether or not it is the leader.
 pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
     let Nothing {} = call.json_or_default()?;
     let intent = call.admin_intent(&call.params()?)?;
     call.check_admin(&intent, None).await?;
-    // A client behind a load balancer repeats the request until it reaches the node that it means.
+    // A client behind a load balancer repeats the request until it reaches the intended node.
     let node = call.app.replica.status().node;
     if call
         .parts
@@ -107,9 +107,9 @@ pub(super) async fn snapshot(call: Call) -> Result<Response, Problem> {
     reply::json(StatusCode::ACCEPTED, &Nothing {})
 }
 
-/// Compares the states of all nodes after one entry of the log.
+/// Compares the states of all nodes at the same log entry.
 pub(super) async fn verify(call: Call) -> Result<Response, Problem> {
-    // `level` is taken, as by every read, but there is only one: an entry that a majority has.
+    // `level` is accepted as on every read, but the comparison always uses a committed entry.
     let params = call.params()?;
     call.read_intent(&params)?;
     let intent = call.admin_intent(&params)?;
@@ -147,7 +147,7 @@ fn cluster_node(problem: Option<String>, node: ClusterNode) -> wire::ClusterNode
     }
 }
 
-/// A learner follows; that it does not vote is said by its role.
+/// Returns the name of a Raft state. A learner is reported as a follower, and its `role` shows that it does not vote.
 pub(crate) fn raft_state(state: RaftState) -> &'static str {
     match state {
         RaftState::Leader => "leader",
@@ -177,7 +177,8 @@ pub(crate) fn shown_change(change: Change) -> wire::Change {
     }
 }
 
-/// A node that gave no hash was not compared, so its cluster does not pass for one that agrees.
+/// Converts a verification to its wire form. `agree` is false if any node provided no hash, because that node was not
+/// compared.
 fn shown_verification(verification: Verification) -> wire::Verification {
     let Verification { index, revision, nodes } = verification;
     let first = nodes.first().map(|node| &node.hash);

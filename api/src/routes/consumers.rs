@@ -1,4 +1,4 @@
-//! Consumer groups: their settings and their dead letters.
+//! Routes for the settings and dead letters of consumer groups.
 
 mod deliveries;
 
@@ -43,8 +43,8 @@ pub(super) fn routes(table: Table) -> Table {
             list,
         )
         .add(
-            of_group(Operation::put(ONE, "putGroup", "Make a group, or replace its settings"))
-                .about("For admins and services. `position` moves an existing group and drops what is pending.")
+            of_group(Operation::put(ONE, "putGroup", "Create a group, or replace its settings"))
+                .about("For admins and services. `position` moves an existing group and drops its pending deliveries.")
                 .optional_json::<wire::PutGroup>()
                 .moving_entity::<wire::Group>()
                 .errors(&[Code::Conflict, Code::PositionExpired]),
@@ -67,7 +67,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "nextDeliveries",
                 "Take the next changes of a group",
             )
-            .about("A repetition with the same `Idempotency-Key` gets the same deliveries while they are out.")
+            .about("A retry with the same `Idempotency-Key` gets the same deliveries while they are in flight.")
             .without_key()
             .optional_json::<wire::Next>()
             .answers::<wire::Deliveries>(200)
@@ -76,15 +76,15 @@ pub(super) fn routes(table: Table) -> Table {
         )
         .add(
             post("/v1/consumers/{group}/ack", "ack", "Acknowledge deliveries")
-                .about("Safe to repeat. Deliveries that are no longer out are ignored.")
+                .about("Safe to repeat. Deliveries that are not in flight are ignored.")
                 .without_key()
                 .json::<wire::Acknowledge>()
                 .no_content(),
             deliveries::ack,
         )
         .add(
-            post("/v1/consumers/{group}/nack", "nack", "Give deliveries back")
-                .about("Safe to repeat. The later deliveries of their rooms go back too.")
+            post("/v1/consumers/{group}/nack", "nack", "Return deliveries for a retry")
+                .about("Safe to repeat. Later deliveries from the same rooms are returned too.")
                 .without_key()
                 .json::<wire::Nack>()
                 .no_content(),
@@ -94,7 +94,7 @@ pub(super) fn routes(table: Table) -> Table {
             of_group(Operation::read(
                 "/v1/consumers/{group}/dead",
                 "listDeadLetters",
-                "List what failed too often",
+                "List dead letters: changes whose delivery failed too often",
             ))
             .list::<wire::DeadList>(),
             dead,
@@ -105,7 +105,7 @@ pub(super) fn routes(table: Table) -> Table {
                 "requeue",
                 "Deliver dead letters again",
             )
-            .about("Without `positions`, the oldest 1,000, as far as the group has room for them.")
+            .about("Without `positions`, requeues the oldest 1,000, or as many as the group has capacity for.")
             .optional_json::<wire::Requeue>()
             .answers::<wire::Requeued>(200),
             requeue,
@@ -157,7 +157,8 @@ async fn delete(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// Of the first items, as many as one answer holds. This node may be behind the state that named them.
+/// Loads the contents of as many leading items as fit in one response. Waits for `named_at`, because this node may be
+/// behind the state that listed the items.
 async fn contents(call: &Call, items: Vec<Item>, named_at: Position) -> Result<Vec<Shown>, Problem> {
     let mut intent = poll::locally(call)?;
     intent.options.min_position = Some(named_at);
@@ -167,7 +168,7 @@ async fn contents(call: &Call, items: Vec<Item>, named_at: Position) -> Result<V
 fn parsed<T: std::str::FromStr>(field: &str, what: &str, texts: &[String]) -> Result<Vec<T>, Problem> {
     if texts.len() > DELIVERIES_MAX as usize {
         return Err(Problem::bad_request(format!(
-            "the number of {field} is 0 to {DELIVERIES_MAX}"
+            "the number of {field} must be at most {DELIVERIES_MAX}"
         )));
     }
     let bad = |index| Problem::bad_request(format!("{field}[{index}] is not {what}"));
@@ -178,7 +179,7 @@ fn parsed<T: std::str::FromStr>(field: &str, what: &str, texts: &[String]) -> Re
 fn within<T: PartialOrd + std::fmt::Display>(what: &str, value: T, (least, most): (T, T)) -> Result<(), Problem> {
     if value < least || value > most {
         return Err(Problem::bad_request(format!(
-            "{what} is {least} to {most}, not {value}"
+            "{what} must be from {least} to {most}, not {value}"
         )));
     }
     Ok(())
@@ -213,11 +214,11 @@ async fn dead(call: Call) -> Result<Response, Problem> {
     Ok(with_next_link(response, &call, &params, next.as_deref()))
 }
 
-/// `limit` and `cursor` of a list that is in the order of the feed.
+/// Parses the `cursor` and `limit` of a list that is ordered by feed position.
 pub(super) fn letters_page(params: &Params, list: List) -> Result<(Option<Position>, u32), Problem> {
     let (after, limit) = page_of(params, list)?;
     let after = after.map(|after| after.parse()).transpose();
-    let after = after.map_err(|_| Problem::bad_request("the cursor is not one of this list"))?;
+    let after = after.map_err(|_| Problem::bad_request("the cursor does not belong to this list"))?;
     Ok((after, limit))
 }
 

@@ -1,4 +1,4 @@
-//! This interface's description of itself, for programs and for people.
+//! Routes that serve the API reference as an OpenAPI document and as an HTML page.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Description")
         .add(
-            Operation::probe("/openapi.json", "openapi", "This interface as an OpenAPI 3.1 document").any_json(),
+            Operation::probe("/openapi.json", "openapi", "Get this API's OpenAPI 3.1 document").any_json(),
             move |call: Call| {
                 let document = Arc::clone(&document);
                 async move {
@@ -30,7 +30,7 @@ pub(super) fn routes(table: Table) -> Table {
             },
         )
         .add(
-            Operation::probe("/docs", "docs", "The same for people").text("text/html; charset=utf-8"),
+            Operation::probe("/docs", "docs", "Get the API reference as HTML").text("text/html; charset=utf-8"),
             move |call: Call| {
                 let page = Arc::clone(&page);
                 async move {

@@ -1,4 +1,4 @@
-//! Messages in motion: another text, the earlier ones, none any more.
+//! Routes that edit a message, redact it, and list its earlier texts.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -15,7 +15,7 @@ use crate::request::Call;
 use crate::time::format_ms;
 use crate::{checks, sending};
 
-/// The last one's rev stands for the name.
+/// The cursor type of the revision list. A cursor holds the rev of the last item, where other lists use a name.
 const LIST: List = List('v');
 
 pub(super) fn routes(table: Table) -> Table {
@@ -23,8 +23,8 @@ pub(super) fn routes(table: Table) -> Table {
     table
         .section("Messages")
         .add(
-            Operation::patch(ONE, "editMessage", "Give a message another text")
-                .about("By its sender, root and admins. The earlier text stays readable among the revisions.")
+            Operation::patch(ONE, "editMessage", "Edit a message's text")
+                .about("Allowed for the sender, root and admins. The earlier text is kept as a revision.")
                 .merge_patch::<wire::Edit>()
                 .entity::<wire::Message>()
                 .errors(&[Code::Conflict, Code::Invalid])
@@ -32,8 +32,11 @@ pub(super) fn routes(table: Table) -> Table {
             edit,
         )
         .add(
-            Operation::delete(ONE, "redactMessage", "Take a message's content away")
-                .about("By its sender, the room's owners and moderators, root and admins. The seq stays, the texts go.")
+            Operation::delete(ONE, "redactMessage", "Redact a message")
+                .about(
+                    "Removes the message's content and earlier texts, but keeps its seq. Allowed for the sender, the \
+                     room's owners and moderators, root and admins.",
+                )
                 .no_content()
                 .also_in_transactions(),
             redact,
@@ -49,7 +52,7 @@ pub(super) fn routes(table: Table) -> Table {
         )
 }
 
-/// Neither field of a merge patch of a message can be removed: what takes a text away is DELETE.
+/// Edits a message. The merge patch cannot remove a field. Use `DELETE` to remove the text.
 pub(super) async fn edit(call: Call) -> Result<Response, Problem> {
     let wire::Edit { text, mentions, .. } = call.json()?;
     checks::text(&text)?;

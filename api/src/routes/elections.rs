@@ -1,4 +1,4 @@
-//! Elections: stand, withdraw, look, follow.
+//! Routes to enter, leave, read and watch elections.
 
 use axum::response::Response;
 use http::StatusCode;
@@ -28,11 +28,11 @@ pub(super) fn routes(table: Table) -> Table {
             named(Operation::put(
                 CANDIDATE,
                 "putCandidate",
-                "Become a candidate, or stay one",
+                "Become a candidate, or renew a candidacy",
             ))
             .about(
-                "The candidate that came first leads. Repeat the request every third of `ttl_ms`. A write with \
-                     `If-Lock: ELECTION;token=N` is applied only while that token leads.",
+                "The earliest candidate is the leader. Repeat the request every third of `ttl_ms`. A write with \
+                     `If-Lock: ELECTION;token=N` is applied only while the leader has that token.",
             )
             .json::<wire::PutCandidate>()
             .moving_entity::<wire::Election>()
@@ -51,7 +51,7 @@ pub(super) fn routes(table: Table) -> Table {
             named(Operation::read(
                 "/v1/elections/{election}",
                 "getElection",
-                "Show who leads, and who is next",
+                "Show an election's leader and candidates",
             ))
             .moving_entity::<wire::Election>(),
             get,
@@ -89,7 +89,7 @@ async fn delete(call: Call) -> Result<Response, Problem> {
     Ok(reply::empty(StatusCode::NO_CONTENT).with_commit(&committed))
 }
 
-/// No 304: what is shown changes with time, under the same revision.
+/// Never returns 304, because `expires_in_ms` changes over time while the revision stays the same.
 async fn get(call: Call) -> Result<Response, Problem> {
     let intent = call.read_intent(&call.params()?)?;
     let election = call.name("election")?;
@@ -115,7 +115,7 @@ fn answer(call: &Call, election: Election) -> Response {
     reply::object(StatusCode::OK, shown(election, now_ms)).with_etag(rev)
 }
 
-/// A [`wire::Election`].
+/// Encodes an election in the form of [`wire::Election`].
 fn shown(election: Election, now_ms: u64) -> Object {
     let leader = |Leader { id, token, data }| {
         Object::default()

@@ -1,4 +1,4 @@
-//! What the members of a group do: take deliveries, acknowledge them, and give them back.
+//! Handlers with which the members of a consumer group take, acknowledge and return deliveries.
 
 use std::time::Duration;
 
@@ -23,13 +23,13 @@ use crate::request::Call;
 use crate::routes::changes;
 use crate::{answer, checks, headers, token};
 
-/// Proposes a take only when a look says that it will bring something.
+/// Takes the next deliveries. It peeks first, and proposes a command only if there is something to take.
 pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     let wire::Next { max, wait_ms } = call.json_or_default()?;
     let (max, wait_ms) = (changes::count("max", max.map(u64::from))?, wait_ms.unwrap_or(0));
     within("wait_ms", wait_ms, (0, WAIT_MS_MAX))?;
     let mut intent = call.read_intent(&call.params()?)?;
-    // The first look is as fresh as any write, so there is no position to wait for.
+    // The first peek does not wait for a position, because a linearizable read is as fresh as any write.
     intent.options.min_position = None;
     let caller = call.write_intent()?.caller();
     let group = call.name("group")?;
@@ -40,7 +40,7 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
         taker: taker(&caller, headers::idempotency_key(&call.parts.headers)?),
         runner: None,
     };
-    // Only a command can refuse a condition.
+    // Only a command checks conditions, so a conditional request must propose one even if there is nothing to take.
     let mut must_take = headers::conditions(&call.parts.headers)? != Conditions::default();
     let (mut poll, mut turn) = (Poll::new(&call, &caller, wait_ms), None);
     loop {
@@ -73,7 +73,8 @@ pub(super) async fn next(call: Call) -> Result<Response, Problem> {
     }
 }
 
-/// The same caller with the same key is the same taker, on every node.
+/// Returns the id of the taker. The same caller and idempotency key give the same id on every node. Without a key, the
+/// id is random.
 fn taker(caller: &Caller, key: Option<String>) -> u128 {
     key.map_or_else(rand::random, |key| {
         let hash = token::hex_of(&[&scope_of(caller), &key]);
@@ -81,10 +82,11 @@ fn taker(caller: &Caller, key: Option<String>) -> u128 {
     })
 }
 
-/// Gives back what is not in the answer. Otherwise it would time out, and count as a failure that no member has seen.
+/// Builds the response, and returns to the queue any deliveries that it does not include. Otherwise they would time out
+/// and count as failed attempts, although no member saw them.
 async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Result<Response, Problem> {
     let answer = answer_with(call, &taken, at).await;
-    // A repetition under the key gets the same deliveries, and must not lose them to a command that comes late.
+    // A retry with the same key gets the same deliveries, so a late command must not return them to the queue.
     if answer.is_err() && call.parts.headers.contains_key(IDEMPOTENCY_KEY) {
         return answer.map(|(response, _)| response);
     }
@@ -97,7 +99,7 @@ async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Resul
             unsent,
             ..settle(queue)
         };
-        // If this fails, they come back when their time is over.
+        // If this fails, the deliveries return to the queue when their visibility time-out expires.
         let _ = call.write(call.write_intent()?.without_key(), give_back).await;
     }
     let repeated = sent.iter().filter(|delivery| delivery.attempt > 1).count() as u64;
@@ -106,7 +108,7 @@ async fn deliver(call: &Call, queue: Queue, taken: Taken, at: Position) -> Resul
     answer.map(|(response, _)| response)
 }
 
-/// The answer, and how many of the deliveries fit into it.
+/// Returns the response and the number of deliveries that fit in it.
 async fn answer_with(call: &Call, taken: &Taken, at: Position) -> Result<(Response, usize), Problem> {
     let contents = contents(call, taken.deliveries.iter().map(|it| it.item).collect(), at).await?;
     let count = contents.len();
@@ -157,5 +159,5 @@ fn settle(queue: Queue) -> SettleDeliveries {
 }
 
 fn delivery_ids(ids: &[String]) -> Result<Vec<DeliveryId>, Problem> {
-    parsed("ids", "the id of a delivery", ids)
+    parsed("ids", "a delivery id", ids)
 }
