@@ -1,4 +1,4 @@
-//! `quorate inbox`: the caller's rooms, each with what is unread and its last message.
+//! `quorate inbox`: lists the caller's rooms, each with its unread count and last message.
 
 use quorate_client::Client;
 use quorate_client::wire::{Invitation, Overview, Summary};
@@ -11,12 +11,12 @@ use super::output::{Output, visible};
 const EXAMPLES: &str = "Examples:
   quorate inbox --as alice
   quorate inbox --limit 5 --output json
-  quorate tail                     what comes, in all of these rooms";
+  quorate tail                     follow new messages in all of these rooms";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Inbox {
-    /// At most so many rooms [default: all]
+    /// Maximum number of rooms to list [default: all]
     #[arg(long)]
     limit: Option<u32>,
 }
@@ -26,7 +26,7 @@ impl Inbox {
         let first = std::sync::OnceLock::new();
         let page = async |limit, cursor: Option<String>| {
             let page = client.overview(limit, cursor.as_deref()).await?;
-            // The position of the first page is that of all.
+            // The position and invitations of the first page apply to the whole list.
             first.get_or_init(|| (page.position, page.invitations));
             Ok((page.rooms, page.next_cursor))
         };
@@ -76,7 +76,7 @@ fn row(summary: &Summary) -> Vec<String> {
         mentions,
         ..
     } = summary;
-    // What is read needs no attention.
+    // Leave zero counts blank, so that rooms with unread messages stand out.
     let count = |count: &u64| if *count == 0 { String::new() } else { count.to_string() };
     let mut row = vec![
         room.room.clone(),

@@ -1,4 +1,4 @@
-//! JSON from a file or standard input, as editors and shells of all systems write it.
+//! Reads JSON from a file or standard input, accepting the encodings and line endings of Windows too.
 
 use std::io::Read;
 use std::path::Path;
@@ -8,10 +8,10 @@ use serde::de::DeserializeOwned;
 
 use super::exit::Failure;
 
-/// More than any request may have, even with indentation and in UTF-16. More is refused.
+/// The maximum input size. It exceeds the largest valid request, even when that is indented and in UTF-16.
 const BYTES_MAX: u64 = 32 << 20;
 
-/// `-` is standard input.
+/// Reads and parses the JSON in `path`, or in standard input if `path` is `-`.
 pub(crate) fn json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
     let (name, source): (String, std::io::Result<Box<dyn Read>>) = match path.to_str() {
         Some("-") => ("standard input".to_owned(), Ok(Box::new(std::io::stdin()))),
@@ -28,10 +28,11 @@ pub(crate) fn json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
         .map_err(|why| Failure::Usage(format!("{name}: {why}")))
 }
 
-/// JSON takes CRLF as white space. A byte order mark says the encoding: Windows PowerShell writes UTF-16.
+/// Parses JSON, using a byte order mark to detect the encoding, because Windows PowerShell writes UTF-16. CRLF needs no
+/// handling: JSON treats it as white space.
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     if bytes.len() as u64 > BYTES_MAX {
-        return Err(format!("it has more than {} MiB", BYTES_MAX >> 20));
+        return Err(format!("it is larger than {} MiB", BYTES_MAX >> 20));
     }
     let (encoding, mark) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
     let text = encoding

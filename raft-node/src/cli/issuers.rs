@@ -1,4 +1,4 @@
-//! `[[issuer]]` in the file of settings: other systems whose tokens sign users in.
+//! Parses the `[[issuer]]` tables of the configuration file. An issuer is an external system whose JWTs sign users in.
 
 use std::path::{Path, PathBuf};
 
@@ -10,10 +10,10 @@ use serde::Deserialize;
 
 use super::serve::parse_ttl;
 
-/// RFC 7518, section 3.2: a secret is as long as what HS256 makes of it.
+/// The minimum secret length. RFC 7518, section 3.2, requires a key at least as long as the output of HS256.
 const SECRET_BYTES_MIN: usize = 32;
 
-/// As the file has it.
+/// One `[[issuer]]` table, before validation.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct IssuerSettings {
@@ -43,7 +43,7 @@ pub(super) fn parse(all: Vec<IssuerSettings>) -> Result<Vec<Issuer>, InvalidConf
         let name = settings.issuer.clone();
         let issuer = issuer(settings).map_err(|why| InvalidConfig(format!("issuer {name:?}: {why}")))?;
         if issuers.iter().any(|other| other.issuer == name) {
-            return Err(InvalidConfig(format!("issuer {name:?}: it is there twice")));
+            return Err(InvalidConfig(format!("issuer {name:?}: it is listed twice")));
         }
         issuers.push(issuer);
     }
@@ -57,13 +57,13 @@ fn issuer(settings: IssuerSettings) -> Result<Issuer, String> {
         Audience::Any(any) => any,
     };
     if audience.is_empty() || audience.iter().any(String::is_empty) {
-        return Err("audience: it is empty".to_owned());
+        return Err("audience: must not be empty".to_owned());
     }
     let keys = match (settings.jwks_url, settings.jwks_file, settings.secret_file) {
         (Some(url), None, None) => KeySource::Url(check_keys_url(&url).map(|()| url)?),
         (None, Some(path), None) => KeySource::File(path),
         (None, None, Some(path)) => KeySource::Secret(shared_secret(&path)?),
-        _ => return Err("give one of jwks_url, jwks_file and secret_file".to_owned()),
+        _ => return Err("give exactly one of jwks_url, jwks_file and secret_file".to_owned()),
     };
     let is_shared = matches!(keys, KeySource::Secret(_));
     let algorithms = match settings.algorithms {
@@ -75,7 +75,7 @@ fn issuer(settings: IssuerSettings) -> Result<Issuer, String> {
         }
     };
     if algorithms.is_empty() {
-        return Err("algorithms: there is none".to_owned());
+        return Err("algorithms: the list must not be empty".to_owned());
     }
     Ok(Issuer {
         issuer: settings.issuer,
@@ -96,11 +96,12 @@ fn session_ttl(text: &str) -> Result<u64, String> {
     Ok(ttl_ms)
 }
 
-/// A secret signs only with HMAC, and a public key never does: else whoever knows the public key could sign.
+/// Parses an algorithm name, and checks that it fits the kind of key. HMAC is allowed only with a shared secret:
+/// otherwise anyone who knows the public key could use it to sign tokens.
 fn algorithm(name: &str, is_shared: bool) -> Result<JwtAlgorithm, String> {
     let algorithm: JwtAlgorithm = name
         .parse()
-        .map_err(|_| format!("algorithms: {name:?} is none that is known, such as RS256, ES256, EdDSA or HS256"))?;
+        .map_err(|_| format!("algorithms: {name:?} is unknown; use one such as RS256, ES256, EdDSA or HS256"))?;
     let is_hmac = name.starts_with("HS");
     match (is_hmac, is_shared) {
         (true, false) => Err(format!("algorithms: {name} needs a secret_file")),
@@ -109,7 +110,7 @@ fn algorithm(name: &str, is_shared: bool) -> Result<JwtAlgorithm, String> {
     }
 }
 
-/// Names the secrets that an editor may have added to.
+/// Returns a warning for each secret to which a text editor may have added bytes.
 pub(super) fn advice(issuers: &[Issuer]) -> impl Iterator<Item = String> {
     let has_additions =
         |keys: &KeySource| matches!(keys, KeySource::Secret(bytes) if secret::without_additions(bytes).is_some());
@@ -122,8 +123,8 @@ pub(super) fn advice(issuers: &[Issuer]) -> impl Iterator<Item = String> {
     })
 }
 
-/// The file without the end of its last line. The rest stays: the secret may be any bytes, and the issuer may sign with
-/// all of them.
+/// Reads a shared secret, and removes only the final line ending. Nothing else is trimmed, because a secret may contain
+/// any bytes and the issuer may sign with all of them.
 fn shared_secret(path: &Path) -> Result<Vec<u8>, String> {
     let mut secret = secret::read(path).map_err(|why| format!("secret_file: {why}"))?;
     for end in [b'\n', b'\r'] {
@@ -133,7 +134,7 @@ fn shared_secret(path: &Path) -> Result<Vec<u8>, String> {
     }
     match secret.len() {
         bytes if bytes < SECRET_BYTES_MIN => Err(format!(
-            "secret_file: {} has {bytes} bytes, and a secret at least {SECRET_BYTES_MIN}",
+            "secret_file: {} has {bytes} bytes, but a secret needs at least {SECRET_BYTES_MIN}",
             path.display()
         )),
         _ => Ok(secret),
@@ -149,7 +150,7 @@ mod tests {
         issuer: Vec<IssuerSettings>,
     }
 
-    /// The refusal in words.
+    /// Parses an `[[issuer]]` table with these extra lines. Errors are returned as text.
     fn parsed(lines: &str) -> Result<Vec<Issuer>, String> {
         let text = format!("[[issuer]]\nissuer = \"idp\"\naudience = \"chat\"\n{lines}\n");
         let file: File = toml::from_str(&text).map_err(|error| error.to_string())?;
@@ -194,12 +195,12 @@ mod tests {
     fn what_would_be_unsafe_or_means_nothing_is_refused() {
         const URL: &str = "jwks_url = \"https://idp.example/keys\"\n";
         for (lines, why) in [
-            (String::new(), "give one of"),
-            (format!("{URL}jwks_file = \"k\""), "give one of"),
+            (String::new(), "give exactly one of"),
+            (format!("{URL}jwks_file = \"k\""), "give exactly one of"),
             ("jwks_url = \"http://idp.example/keys\"".to_owned(), "https://"),
             (format!("{URL}algorithms = [\"HS256\"]"), "needs a secret_file"),
-            (format!("{URL}algorithms = [\"none\"]"), "is none that is known"),
-            (format!("{URL}algorithms = []"), "there is none"),
+            (format!("{URL}algorithms = [\"none\"]"), "is unknown"),
+            (format!("{URL}algorithms = []"), "must not be empty"),
             (format!("{URL}session_ttl = \"400d\""), "ttl_ms is from"),
             (format!("{URL}audiences = \"x\""), "unknown field"),
             (

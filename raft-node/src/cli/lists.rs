@@ -1,8 +1,8 @@
-//! Lists longer than a page.
+//! Fetches lists that span several pages.
 
 use quorate_client::Error;
 
-/// The contract's largest page.
+/// The largest page size that the API allows.
 const PAGE: u32 = 500;
 
 /// One page of a list and the cursor of the next.
@@ -33,7 +33,7 @@ pub(crate) async fn all<T>(
 mod tests {
     use super::*;
 
-    /// A list of 0..1200 in pages.
+    /// Returns one page of the list 0..1200.
     async fn page(wanted: u32, cursor: Option<String>) -> Result<Part<u32>, Error> {
         let from: u32 = cursor.map_or(0, |cursor| cursor.parse().expect("a cursor of ours"));
         let to = (from + wanted).min(1200);

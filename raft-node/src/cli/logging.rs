@@ -1,5 +1,6 @@
-//! What a node logs: lines on standard error, written by a thread of their own. Who should read them and does not (a full
-//! pipe, a journal that hangs) would otherwise hold up requests and heartbeats; so what does not fit is dropped, and counted.
+//! Sets up a node's logging. A dedicated thread writes the lines to standard error, so that a stalled reader (a full
+//! pipe, a hung journald) cannot delay requests and heartbeats. Lines that do not fit in the queue are dropped and
+//! counted.
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{IsTerminal, Write};
@@ -15,13 +16,13 @@ use tracing_subscriber::EnvFilter;
 
 use super::exit::Failure;
 
-/// Lines that wait to be written; beyond it they are dropped. Many more than a node logs at once by default, so that only a
-/// reader who is gone, or a filter such as `debug` under load, fills it. The library bounds lines, not bytes.
+/// The maximum number of queued lines. Further lines are dropped. At the default log level only a stalled reader fills
+/// the queue; a filter such as `debug` can fill it under load. `tracing_appender` limits lines, not bytes.
 const WAITING_LINES_MAX: usize = 4096;
-/// How long the end of the process waits for them to be written. Above what the library gives itself.
+/// How long to wait at exit for queued lines to be written. Longer than the time-out of `tracing_appender` itself.
 const WRITTEN_WITHIN: Duration = Duration::from_secs(2);
 
-/// openraft tells of each failed heartbeat; what an operator needs of it, the node says itself.
+/// The default log filter. openraft logs every failed heartbeat, and the node logs what operators need of that itself.
 const FILTER: &str = "info,openraft=error";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, Deserialize)]
@@ -31,7 +32,7 @@ pub(super) enum LogFormat {
     Text,
 }
 
-/// Dropped when the node has ended: then what waits is written.
+/// A guard that writes the queued lines when it is dropped, after the node has stopped.
 pub(super) struct Logging {
     writer: Option<WorkerGuard>,
     dropped: ErrorCounter,
@@ -61,7 +62,7 @@ impl Logging {
         })
     }
 
-    /// Says how many lines were dropped since the start.
+    /// Returns a function that reports the number of lines dropped since the start.
     pub(super) fn count_dropped(&self) -> impl Fn() -> u64 + Send + Sync + 'static {
         let dropped = self.dropped.clone();
         move || dropped.dropped_lines() as u64
@@ -71,7 +72,7 @@ impl Logging {
 impl Drop for Logging {
     fn drop(&mut self) {
         let writer = self.writer.take();
-        // If the queue is full the library says so on standard output, which may be as full.
+        // If the queue is full, `tracing_appender` prints a notice to standard output, which may block too.
         wait_at_most(WRITTEN_WITHIN, || drop(writer));
     }
 }
@@ -80,7 +81,7 @@ pub(super) fn parse_filter(filter: Option<&str>) -> Result<EnvFilter, String> {
     EnvFilter::try_new(filter.unwrap_or(FILTER)).map_err(|error| format!("log-filter: {error}"))
 }
 
-/// Removes secrets that a library or a URL has brought into a line. Each write is one whole line.
+/// A writer that removes secrets which a library or a URL has put into a log line. Each write is one whole line.
 struct Redacting<W>(W);
 
 impl<W: Write> Write for Redacting<W> {
@@ -94,13 +95,13 @@ impl<W: Write> Write for Redacting<W> {
     }
 }
 
-/// A line like the others. The hook that Rust has would write to standard error itself, and may wait there forever.
+/// Logs a panic as an ordinary log line. The default hook writes directly to standard error, and could block forever.
 fn log_panic(panic: &PanicHookInfo<'_>) {
     let thread = thread::current();
     let thread = thread.name().unwrap_or("?");
     let at = panic.location().map(ToString::to_string).unwrap_or_default();
-    let text = panic.payload_as_str().unwrap_or("for a reason that is not text");
-    // Only with RUST_BACKTRACE, as usual.
+    let text = panic.payload_as_str().unwrap_or("(the panic payload is not a string)");
+    // Captures a backtrace only if RUST_BACKTRACE is set, like the default hook.
     let trace = Backtrace::capture();
     let backtrace = (trace.status() == BacktraceStatus::Captured).then(|| tracing::field::display(trace));
     tracing::error!(thread, at, backtrace, "panicked: {text}");
@@ -134,7 +135,7 @@ mod tests {
         );
         let mut lines = Redacting(Vec::new());
         let line = serde_json::json!({ "error": error }).to_string();
-        lines.write_all(line.as_bytes()).expect("memory takes it");
+        lines.write_all(line.as_bytes()).expect("writing to a Vec cannot fail");
         let line: serde_json::Value = serde_json::from_slice(&lines.0).expect("one line of JSON");
         let error = line["error"].as_str().expect("a text");
         assert!(error.contains("a.example") && !error.contains("tea"), "{error}");
@@ -163,6 +164,6 @@ mod tests {
         assert_eq!(line["level"], "ERROR");
         assert_eq!(line["message"], "panicked: the sky\nfell");
         assert_eq!(line["thread"], "unlucky");
-        assert!(line["at"].as_str().expect("a place").contains("logging.rs:"), "{line}");
+        assert!(line["at"].as_str().expect("a location").contains("logging.rs:"), "{line}");
     }
 }

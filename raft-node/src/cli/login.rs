@@ -11,25 +11,25 @@ const EXAMPLES: &str = "Examples:
   export QUORATE_TOKEN=$(quorate login alice)
   quorate login alice --device laptop --output json <password.txt
 
-The password is asked for on a terminal, and read from one line of standard input else. The token is
-good on every node until it expires, until `quorate logout`, or until the password changes.";
+On a terminal, the command prompts for the password. Otherwise it reads one line from standard input.
+The token is valid on every node until it expires, you run `quorate logout`, or the password changes.";
 
 pub(super) const LOGOUT_EXAMPLES: &str = "Example:
   quorate logout --token \"$QUORATE_TOKEN\"
 
-Every node refuses the token from then on, and its open streams end.";
+Afterwards every node refuses the token, and streams that were opened with it are closed.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Login {
     user: String,
-    /// What the session is for, in words
+    /// Label for the session, such as laptop; shown by `quorate session list`
     #[arg(long)]
     device: Option<String>,
 }
 
 impl Login {
-    /// Prints the token, or the whole answer as JSON.
+    /// Signs in and prints the token, or the whole response with `--output json`.
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let password = password::read()?;
         let sign_in = async |password| {

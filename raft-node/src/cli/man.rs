@@ -1,4 +1,4 @@
-//! `quorate man`: the manual, from the command line's own definitions.
+//! `quorate man`: generates manual pages from the clap definitions.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ const EXAMPLES: &str = "Examples:
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Man {
-    /// Write a page for `quorate` and for each of its commands into this directory
+    /// Write a manual page for `quorate` and for each of its commands into this directory
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
@@ -47,11 +47,11 @@ mod tests {
     use super::*;
     use crate::cli::Cli;
 
-    /// The names of the pages that the command and all below it should have.
+    /// Collects the expected page names for `command` and all its subcommands.
     fn pages(command: &clap::Command, prefix: &str, found: &mut Vec<String>) {
         let name = format!("{prefix}{}", command.get_name());
         found.push(format!("{name}.1"));
-        // What is hidden is for the program itself.
+        // Hidden commands are internal and have no page.
         let shown = |one: &&clap::Command| one.get_name() != "help" && !one.is_hide_set();
         for below in command.get_subcommands().filter(shown) {
             pages(below, &format!("{name}-"), found);

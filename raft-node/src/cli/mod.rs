@@ -1,6 +1,5 @@
-//! The command line: one subcommand a file. Each is a thin layer over `quorate-client`; only
-//! [`serve`] starts a node. Start reading at [`Command`], then [`exit`] (how a command ends) and
-//! [`output`] (what it prints).
+//! The command line, with one file per subcommand. Most are thin layers over `quorate-client`; only [`serve`] starts a
+//! node. Start reading at [`Command`], then [`exit`] (errors and exit codes) and [`output`] (printing).
 
 mod backup;
 mod bench;
@@ -77,8 +76,8 @@ Examples:
   quorate user create alice --display-name 'Alice L.' --password-stdin <alice.txt
   export QUORATE_TOKEN=$(quorate login alice)
   quorate room create lobby --title 'The lobby'
-  quorate send lobby 'hello, everyone' --as alice
-  quorate edit lobby 1 'hello, all' --as alice
+  quorate send lobby 'hello, everyone'
+  quorate edit lobby 1 'hello, all'
   quorate history lobby --limit 20
   quorate tail lobby --last 5
   quorate lock run nightly -- ./backup --all
@@ -90,15 +89,17 @@ Examples:
   quorate status --endpoints http://10.0.0.1:7101,http://10.0.0.2:7101
   quorate status --endpoints https://10.0.0.1:7101 --ca-file certs/ca.crt
 
-Any node answers any command; with several endpoints a command goes on when a node fails.
-Exit codes:
-  0  done
-  1  refused, or not possible now; nothing was applied
-  2  wrong usage; nothing was applied
-  3  outcome unknown: the write may have been applied; to settle it, repeat the command
-     with --idempotency-key and the key that the error names (node commands: as it was)";
+Any node can serve any command. With several endpoints, a command switches to another node when one fails.
 
-/// Quorate: a replicated chat store. One binary: the node, and its command line.
+Exit codes:
+  0  success
+  1  refused, or not possible now; nothing was changed
+  2  invalid usage; nothing was changed
+  3  outcome unknown: the write may have been applied. To retry safely, repeat the command with
+     --idempotency-key and the key from the error message (repeat `node` commands unchanged)
+  4  success, but the result could not be written to standard output";
+
+/// Quorate, a replicated chat store. This binary is both the server and the command-line client.
 #[derive(Debug, Parser)]
 #[command(name = "quorate", version, after_help = EXAMPLES, propagate_version = false)]
 pub(crate) struct Cli {
@@ -108,18 +109,18 @@ pub(crate) struct Cli {
     command: Command,
 }
 
-/// Flags that may stand anywhere on the line.
+/// Flags that are accepted anywhere on the command line.
 #[derive(Debug, Clone, clap::Args)]
-#[command(next_help_heading = "Everywhere")]
+#[command(next_help_heading = "Global options")]
 pub(crate) struct Global {
-    /// Client URLs of the nodes, separated by commas; the first that answers serves
+    /// Comma-separated client URLs of the nodes; the first node that responds is used
     #[arg(long, global = true, env = "QUORATE_ENDPOINTS", value_delimiter = ',', value_name = "URLS",
           default_value = DEFAULT_ENDPOINTS)]
     endpoints: Vec<String>,
-    /// `table` for people, `json` for programs
+    /// Output format: `table` for people, `json` for programs
     #[arg(long, global = true, env = "QUORATE_OUTPUT", value_enum, default_value_t = Format::Table)]
     output: Format,
-    /// Act as this user (open mode; with a token he acts whose it is); without it as the administrator, root
+    /// Act as this user instead of root, the administrator. Only for nodes with `--auth open`, and not with `--token`
     #[arg(
         long = "as",
         id = "acting-user",
@@ -128,10 +129,11 @@ pub(crate) struct Global {
         value_name = "USER"
     )]
     acting: Option<String>,
-    /// Give up after so long, failover and retries included: 10, 2.5, 500ms or 1m [default: 30; status, doctor 5; import, export 120; node add, node replace 600]
+    /// Give up after this time, including retries and failover: 10 or 2.5 (seconds), 500ms or 1m [default: 30; 5 for
+    /// status and doctor; 120 for import, export and backup; 600 for node add and node replace]
     #[arg(long, global = true, env = "QUORATE_TIMEOUT", value_name = "TIME", value_parser = parse_time)]
     timeout: Option<Duration>,
-    /// A session's token, from `quorate login`, or the administrator's
+    /// Token to authenticate with: a session token from `quorate login`, or the root (administrator) token
     #[arg(
         long,
         global = true,
@@ -140,11 +142,11 @@ pub(crate) struct Global {
         value_name = "TOKEN"
     )]
     token: Option<String>,
-    /// Trust the nodes whose certificates are of this authority (CA), such as the ca.crt of `quorate cert` (PEM)
-    /// [default: the authorities that this machine trusts]
+    /// PEM file of the certificate authority (CA) to trust for https, such as the ca.crt from `quorate cert` [default:
+    /// the authorities that this machine trusts]
     #[arg(long, global = true, env = "QUORATE_CA_FILE", value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Repeat a write whose outcome was unknown, with the key that the error named
+    /// Safely retry a write whose outcome was unknown (exit code 3); use the key from the error message
     #[arg(long, global = true, value_name = "KEY")]
     idempotency_key: Option<String>,
 }
@@ -153,43 +155,43 @@ pub(crate) struct Global {
 enum Command {
     /// Run a node
     Serve(Box<serve::Serve>),
-    /// Show the cluster: its nodes, its leader, how far each is
+    /// Show the cluster's nodes, its leader, and each node's replication progress
     Status(status::Status),
-    /// Ask all nodes, and say what is wrong and what to do
+    /// Check all nodes, and report problems and how to fix them
     Doctor(doctor::Doctor),
-    /// List, add, replace and remove nodes, hand leadership over, take snapshots
+    /// List, add, replace and remove nodes, transfer leadership, and take snapshots
     #[command(subcommand)]
     Node(node::Node),
     /// Create, show, list, update and delete users
     #[command(subcommand)]
     User(user::User),
-    /// Sign in with a password, and print the token for --token
+    /// Sign in with a password, and print a session token for use with --token
     Login(login::Login),
-    /// Sign out: end the session of the token
+    /// Sign out by ending the session of the current token
     #[command(after_help = login::LOGOUT_EXAMPLES)]
     Logout,
-    /// List and end your sessions on other devices
+    /// List and end your sessions, including those on other devices
     #[command(subcommand)]
     Session(sessions::Session),
-    /// Choose where you are notified of messages, of which, and when not
+    /// Manage notifications: devices, which messages to be notified of, and quiet hours
     #[command(subcommand)]
     Notify(notify::Notify),
-    /// Create, show, list, update and delete rooms, and their members
+    /// Create, show, list, update and delete rooms, and manage their members
     #[command(subcommand)]
     Room(room::Room),
-    /// Invite, ban, redact all of somebody, report, deal with reports
+    /// Invite and ban users, redact all of a user's messages, and file and handle reports
     #[command(subcommand)]
     Moderate(moderation::Moderate),
-    /// Send a message, or each line of standard input as one
+    /// Send a message, or send each line of standard input as a message
     Send(send::Send),
-    /// Upload and download files, and make links to them
+    /// Upload and download files, and create download links
     #[command(subcommand)]
     File(file::File),
-    /// Give a message another text
+    /// Replace the text of a message
     Edit(edit::Edit),
-    /// Take a message's content away
+    /// Remove the content of a message
     Redact(redact::Redact),
-    /// Show what a message said before it was edited
+    /// Show the earlier texts of an edited message
     Revisions(revisions::Revisions),
     /// React to a message with an emoji or a short word
     React(reactions::React),
@@ -203,69 +205,69 @@ enum Command {
     Pins(pins::Pins),
     /// List the threads of a room
     Threads(threads::Threads),
-    /// Show a message and the answers in its thread
+    /// Show a message and the replies in its thread
     Thread(threads::Thread),
-    /// Say how far you have read a room
+    /// Mark a room's messages as read
     Read(receipts::Read),
     /// Show how far the members of a room have read
     Receipts(receipts::Receipts),
     /// Show a page of a room's messages
     History(history::History),
-    /// Find messages by their words
+    /// Search messages for words
     Search(search::Search),
-    /// List your rooms, each with what you have not read, the newest first
+    /// List your rooms with their unread counts, most recently active first
     Inbox(inbox::Inbox),
-    /// Follow a room, or all of yours, across failovers, until ctrl-c
+    /// Print new messages of one room or of all your rooms as they arrive, until ctrl-c
     Tail(tail::Tail),
-    /// Take, renew and give back locks; run a command under one
+    /// Acquire, renew and release locks, or run a command while holding one
     #[command(subcommand)]
     Lock(lock::Lock),
-    /// Run a command only while this machine leads an election; show who leads
+    /// Run a command only while this process is the leader of a named election, or show the leader
     Elect(elect::Elect),
-    /// Follow every change of the store, in order
+    /// Print every change to the store as it happens, in order
     Changes(changes::Changes),
-    /// Share the changes among workers: groups, their deliveries and dead letters
+    /// Manage consumer groups, which share the store's changes among worker programs
     #[command(subcommand)]
     Consumer(consumer::Consumer),
-    /// Have changes posted to a URL; make URLs that post to a room
+    /// Manage web hooks: post changes to a URL, or create URLs that post messages to a room
     #[command(subcommand)]
     Hook(hook::Hook),
-    /// Register and find instances of services; keep HAProxy and Prometheus up to date
+    /// Register and look up service instances, and generate HAProxy and Prometheus files from them
     #[command(subcommand)]
     Service(service::Service),
-    /// Get, put, delete and list JSON values under keys
+    /// Get, put, delete and list records (JSON values stored under keys)
     #[command(subcommand)]
     Record(record::Record),
-    /// Apply several writes together or not at all
+    /// Apply several writes as one transaction: all of them or none
     Txn(txn::Txn),
-    /// Write a room's messages as JSON lines
+    /// Export a room's messages as JSON lines
     Export(export::Export),
-    /// Read chats of other systems, or what export wrote, into a room
+    /// Import chat logs from other systems, or the output of `quorate export`, into a room
     #[command(subcommand)]
     Import(import::Import),
-    /// Copy the store away while it serves, check the copies, restore them
+    /// Back up a running cluster, and verify and restore backups
     #[command(subcommand)]
     Backup(backup::Backup),
-    /// Begin a new cluster with what one node has, when the majority is gone for good
+    /// Create a new cluster from one node's data, after a majority of the nodes is permanently lost
     Recover(recover::Recover),
-    /// Make certificates for nodes: an authority (CA) of your own, and one for each node
+    /// Create TLS certificates: your own certificate authority (CA), and a certificate for each node
     Cert(cert::Cert),
-    /// Measure a running cluster: sends, reads, streams, locks, failover
+    /// Benchmark a running cluster: sends, reads, streams, locks and failover
     #[command(subcommand)]
     Bench(bench::Bench),
-    /// Print the completions of a shell
+    /// Print the completion script for a shell
     #[command(after_help = "Example:\n  quorate completions bash > /etc/bash_completion.d/quorate")]
     Completions {
         #[arg(value_enum)]
         shell: clap_complete::Shell,
     },
-    /// Print the manual, or write a page for each command
+    /// Print the manual page, or write one page per command to a directory
     Man(man::Man),
     /// Print the version
     Version,
 }
 
-/// Reads the arguments, runs the command, and says how it ended.
+/// Parses the arguments, runs the command, and returns its exit code.
 pub(crate) fn run() -> ExitCode {
     #[cfg(target_os = "linux")]
     if std::process::id() == 1 {
@@ -286,7 +288,8 @@ pub(crate) fn run() -> ExitCode {
     }
 }
 
-/// The command line, whose help shows the names of variables but not their values: any of them may hold a secret.
+/// Returns the clap definition. Its help shows the names of environment variables but hides their values, because any
+/// of them may hold a secret.
 fn definition() -> clap::Command {
     fn hidden(command: clap::Command) -> clap::Command {
         let command = command.mut_args(|argument| {
@@ -311,14 +314,14 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Node(node) => {
             if global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
-                    "node commands ask for the same each time: repeat them without --idempotency-key".into(),
+                    "node commands are safe to repeat unchanged: omit --idempotency-key".into(),
                 ));
             }
             let timeout = global.timeout;
             block_on(node.run(global.client(USUAL_DEADLINE)?, timeout, output))
         }
         Command::User(user) => {
-            // Who has lost a password may have an ended token left.
+            // `set-password` ignores the token: a user who has lost their password may still have an expired one set.
             let token = global.token.take().filter(|_| !user.is_without_token());
             let global = Global { token, ..global };
             block_on(user.run(global.client(USUAL_DEADLINE)?, output))
@@ -326,10 +329,10 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Login(login) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
-                    "login takes the user as its argument, and no key: leave --as and --idempotency-key out".into(),
+                    "login does not accept --as or --idempotency-key: use `quorate login USER`".into(),
                 ));
             }
-            // A token that has ended is what somebody comes with who signs in again.
+            // Ignore the token: a user who signs in again often still has an expired one set.
             let global = Global { token: None, ..global };
             block_on(login.run(global.client(USUAL_DEADLINE)?, output))
         }
@@ -338,7 +341,7 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Logout => {
             if global.token.is_none() {
                 return Err(Failure::Usage(
-                    "logout ends the session of a token: give --token, or QUORATE_TOKEN".into(),
+                    "logout needs the token of the session to end: pass --token or set QUORATE_TOKEN".into(),
                 ));
             }
             block_on(login::logout(global.client(USUAL_DEADLINE)?, output))
@@ -406,13 +409,13 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
         Command::Import(import) => {
             if global.acting.is_some() || global.idempotency_key.is_some() {
                 return Err(Failure::Usage(
-                    "import acts as root and makes its own keys: leave --as and --idempotency-key out".into(),
+                    "import acts as root and generates its own keys: omit --as and --idempotency-key".into(),
                 ));
             }
-            // An import is long and runs unattended: it waits for a failover, and for a restart.
+            // An import runs unattended for a long time, so its time-out must outlast a failover or a restart.
             block_on(import.run(global.client(Duration::from_secs(120))?, output))
         }
-        // As long as an import: it waits for a failover, and for a restart.
+        // Export and backup use the same long time-out as import, to outlast a failover or a restart.
         Command::Export(export) => block_on(export.run(global.client(Duration::from_secs(120))?, output)),
         Command::Backup(backup) => block_on(backup.run(global.client(Duration::from_secs(120))?, output)),
         Command::Recover(recover) => block_on(recover.run(output)),
@@ -433,21 +436,21 @@ fn execute(cli: Cli, output: &Output) -> Result<(), Failure> {
     }
 }
 
-/// For calls that a person waits for.
+/// The default time-out for interactive commands.
 const USUAL_DEADLINE: Duration = Duration::from_secs(30);
 
 impl Global {
-    /// For commands that write many times, or do something new each time.
+    /// Refuses `--idempotency-key`. For commands that make many writes, or whose result is different on every run.
     fn without_key(&self, command: &str) -> Result<(), Failure> {
         match self.idempotency_key {
             Some(_) => Err(Failure::Usage(format!(
-                "{command} takes no key: leave --idempotency-key out"
+                "{command} does not accept --idempotency-key"
             ))),
             None => Ok(()),
         }
     }
 
-    /// None: nothing was said of it.
+    /// Loads the authorities from `--ca-file`. Returns `None` if the flag was not given.
     fn trust(&self) -> Result<Option<Trust>, Failure> {
         let Some(path) = &self.ca_file else { return Ok(None) };
         let wrong = |why: &dyn std::fmt::Display| Failure::Usage(format!("--ca-file {}: {why}", path.display()));
@@ -458,12 +461,12 @@ impl Global {
     fn client(self, deadline: Duration) -> Result<Client, Failure> {
         if self.acting.as_deref() == Some(names::ROOT) {
             return Err(Failure::Usage(
-                "root is the administrator and no user: leave --as away to act as root".into(),
+                "root is the administrator, not a user: omit --as to act as root".into(),
             ));
         }
         if self.endpoints.iter().any(|endpoint| endpoint.contains('@')) {
             return Err(Failure::Usage(
-                "an endpoint has no user and no password: expected http://host:port, and a token in QUORATE_TOKEN"
+                "an endpoint must not contain a user or password: use http://host:port and set QUORATE_TOKEN"
                     .into(),
             ));
         }
@@ -489,7 +492,7 @@ impl Global {
     }
 }
 
-/// A command is one conversation: it needs no second thread.
+/// Runs a client command on a single-threaded runtime, which is all that it needs.
 fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
@@ -498,7 +501,7 @@ fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T, Fa
     runtime.block_on(future)
 }
 
-/// `10`, `2.5`, `10s`, `500ms`, `1m`.
+/// Parses a duration such as `10`, `2.5`, `10s`, `500ms` or `1m`. The default unit is seconds.
 fn parse_time(text: &str) -> Result<Duration, String> {
     let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
         Some(at) => text.split_at(at),
@@ -517,7 +520,7 @@ fn parse_time(text: &str) -> Result<Duration, String> {
     if (0.001..=86_400.0).contains(&seconds) {
         Ok(Duration::from_secs_f64(seconds))
     } else {
-        Err("expected between 1 ms and a day".into())
+        Err("expected a time between 1 ms and a day".into())
     }
 }
 

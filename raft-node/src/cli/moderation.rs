@@ -1,4 +1,4 @@
-//! `quorate moderate …`: who may come into a room, and what people report.
+//! `quorate moderate …`: manages invitations, bans, bulk redaction and reports.
 
 use clap::Subcommand;
 use quorate_client::Client;
@@ -11,50 +11,50 @@ use super::lists;
 use super::output::{Output, visible};
 
 const EXAMPLES: &str = "Examples:
-  quorate moderate invite ops carol --as alice        carol may join by herself
+  quorate moderate invite ops carol --as alice        allow carol to join the room
   quorate moderate ban lobby mallory --reason 'spam' --until 2027-01-31T12:00:00Z
-  quorate moderate redact-all lobby mallory           everything that mallory has said there
+  quorate moderate redact-all lobby mallory           redact all of mallory's messages in lobby
   quorate moderate report lobby 17 'this is spam' --as bob
-  quorate moderate reports                            what people have reported, for admins
+  quorate moderate reports                            list open reports (admins only)
 
-A room's owners and moderators invite, ban and redact, and admins.";
+Inviting, banning and redacting are allowed for the room's owners and moderators, and for admins.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Moderate {
-    /// Let somebody join a room by himself
+    /// Invite a user, who may then join the room
     Invite { room: String, user: String },
-    /// Take an invitation back, or decline it
+    /// Withdraw or decline an invitation
     Uninvite { room: String, user: String },
-    /// Ban somebody from a room: he may neither read nor write there
+    /// Ban a user from reading and writing in a room
     Ban {
         room: String,
         user: String,
-        /// He reads it too
+        /// Reason for the ban; the banned user can see it
         #[arg(long)]
         reason: Option<String>,
-        /// A time (RFC 3339) [default: for ever]
+        /// When the ban ends, as an RFC 3339 time such as 2027-01-31T12:00:00Z [default: never]
         #[arg(long, value_name = "TIME")]
         until: Option<String>,
     },
     /// Lift a ban
     Unban { room: String, user: String },
-    /// List who is banned from a room
+    /// List the users who are banned from a room
     Bans { room: String },
-    /// Redact everything that one person has said in a room
+    /// Redact all of one user's messages in a room
     RedactAll {
         room: String,
         #[arg(required_unless_present = "id")]
         user: Option<String>,
-        /// The person with this number instead, who may be gone: messages have it as `sender_id`
+        /// Select the user by id (the `sender_id` of their messages) instead of by name; works for deleted users too
         #[arg(long, conflicts_with = "user", value_name = "NUMBER")]
         id: Option<u64>,
     },
     /// Report a message to the admins
     Report { room: String, seq: u64, reason: String },
-    /// List what is reported, oldest first: for admins
+    /// List open reports, oldest first (admins only)
     Reports,
-    /// Close a report that is dealt with, by its number
+    /// Close a report, using its number from `moderate reports`
     Close { report: u64 },
 }
 
@@ -138,7 +138,7 @@ async fn bans(client: &Client, room: &str, output: &Output) -> Result<(), Failur
     })
 }
 
-/// It goes on by itself, but whoever asks for it wants to know when it is done.
+/// Starts redacting a user's messages, and polls until the cluster has finished doing so in the background.
 async fn redact_all(client: &Client, room: String, (id, user): (u64, String), output: &Output) -> Result<(), Failure> {
     let mut whose = NewRedactions::default();
     whose.sender_id = Some(id);

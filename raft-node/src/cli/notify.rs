@@ -1,4 +1,4 @@
-//! `quorate notify …`: where somebody is notified, and of what.
+//! `quorate notify …`: manages a user's notification devices and settings.
 
 use clap::Subcommand;
 use quorate_client::Client;
@@ -16,48 +16,48 @@ const EXAMPLES: &str = "Examples:
   quorate notify settings --level all --quiet 22:00-07:00 --time-zone Europe/Berlin --as alice
   quorate notify remove pager --as alice
 
-You are notified of unread messages while none of your feeds is open, such as the page or `quorate tail`.
-A device that was added with a token is removed when that session ends.
-Addresses must be public, or in the nodes' --outgoing-allow.";
+You are notified of unread messages only while you have no live feed open, such as the web page or `quorate tail`.
+A device that was added with a session token is removed when that session ends.
+A device's URL must have a public address, or one that the nodes allow with --outgoing-allow.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Notify {
-    /// Have your notifications sent to a web hook or a browser
+    /// Add a device (a web hook or a browser) that receives your notifications
     #[command(group = clap::ArgGroup::new("target").required(true))]
     Add {
-        /// Your name for it; a device of that name is replaced
+        /// Name of the device; an existing device with this name is replaced
         device: String,
-        /// A web hook, which gets each notification as JSON in a POST
+        /// URL of a web hook, which receives each notification as a JSON POST request
         #[arg(long, group = "target")]
         url: Option<String>,
-        /// What a browser's PushSubscription.toJSON() gives
+        /// A browser's Web Push subscription: the result of PushSubscription.toJSON()
         #[arg(long, group = "target", value_name = "JSON", value_parser = parse_subscription)]
         web_push: Option<WebPush>,
     },
     /// List your devices
     List,
-    /// Stop notifications to a device
+    /// Remove a device, which stops notifications to it
     Remove {
-        /// Its name in the list
+        /// Name of the device, as shown by `notify list`
         device: String,
     },
-    /// Show what you are notified of; options change only what they name
+    /// Show your notification settings, or change the ones given as options
     Settings {
-        /// all, mentions (and direct messages) or nothing
+        /// Which messages to be notified of: all, mentions (includes direct messages) or nothing
         #[arg(long, value_parser = |word: &str| NotificationLevel::try_from(word.to_owned()))]
         level: Option<NotificationLevel>,
-        /// No notifications in this part of each day, such as 22:00-07:00
+        /// Daily quiet hours without notifications, such as 22:00-07:00
         #[arg(long, value_name = "FROM-TO", requires = "time_zone", value_parser = parse_hours)]
         quiet: Option<(String, String)>,
-        /// The zone of the quiet hours, such as Europe/Berlin
+        /// Time zone of the quiet hours, such as Europe/Berlin
         #[arg(long, value_name = "ZONE", requires = "quiet")]
         time_zone: Option<String>,
         /// Remove the quiet hours
         #[arg(long, conflicts_with_all = ["quiet", "time_zone"])]
         no_quiet: bool,
     },
-    /// Print the public key that browsers subscribe with
+    /// Print the public key that browsers need to create a Web Push subscription
     Key,
 }
 
@@ -66,7 +66,7 @@ impl Notify {
         match self {
             Notify::Add { device, url, web_push } => {
                 let target = web_push.map(PushTarget::web_push).or(url.map(PushTarget::web_hook));
-                let target = target.expect("the line has one of them");
+                let target = target.expect("clap requires --url or --web-push");
                 client.put_device(&device, &target).await?;
                 output.value(&json!({ "device": device, "added": true }), || {
                     format!("notifications go to {}", visible(&device))
@@ -128,7 +128,7 @@ fn in_words(settings: &NotificationSettings) -> String {
     }
 }
 
-/// The parser's own error would quote the subscription's keys.
+/// Parses a Web Push subscription. The error omits serde's message, which could quote the subscription's keys.
 fn parse_subscription(text: &str) -> Result<WebPush, String> {
     serde_json::from_str(text).map_err(|error| {
         let (line, column) = (error.line(), error.column());

@@ -1,4 +1,4 @@
-//! What a command prints: for people, or JSON for programs.
+//! Prints the results of commands, as text for people or as JSON for programs.
 
 use std::io::{IsTerminal, Write};
 
@@ -28,10 +28,10 @@ impl Output {
         self.format
     }
 
-    /// One line of JSON, or the text for people.
+    /// Prints `value` as one line of JSON, or the result of `text`, depending on the format.
     pub(crate) fn value<T: Serialize>(&self, value: &T, text: impl FnOnce() -> String) -> Result<(), Failure> {
         let mut line = match self.format {
-            Format::Json => serde_json::to_string(value).expect("what is printed has no keys but strings"),
+            Format::Json => serde_json::to_string(value).expect("printed values have only string keys"),
             Format::Table => text(),
         };
         if !line.is_empty() {
@@ -40,7 +40,7 @@ impl Output {
         self.raw(line.as_bytes())
     }
 
-    /// One line of JSON, or a table.
+    /// Prints `value` as one line of JSON, or `rows` as a table, depending on the format.
     pub(crate) fn table<T: Serialize>(
         &self,
         value: &T,
@@ -50,17 +50,17 @@ impl Output {
         self.value(value, || table(header, rows()))
     }
 
-    /// A line on standard error about something that does not end the command.
+    /// Prints a warning to standard error.
     pub(crate) fn warn(&self, code: &str, text: &str) {
         let line = match self.format {
             Format::Json => serde_json::json!({ "warning": code, "detail": text }).to_string(),
             Format::Table => format!("quorate: {}", visible(text)),
         };
-        // The work goes on even if nobody reads this.
+        // Ignore write errors: a warning must not make the command fail.
         let _ = writeln!(std::io::stderr(), "{line}");
     }
 
-    /// Bytes as they are, at once: a reader at the other end of a pipe waits for them.
+    /// Writes bytes unchanged to standard output, and flushes them, because a reader of the pipe may be waiting.
     pub(crate) fn raw(&self, bytes: &[u8]) -> Result<(), Failure> {
         let mut stdout = std::io::stdout().lock();
         stdout
@@ -95,7 +95,7 @@ fn table(header: &[&str], rows: Vec<Vec<String>>) -> String {
         .join("\n")
 }
 
-/// The same for a name, with all characters written out that nobody sees: two names that differ look different.
+/// Like `visible`, but also escapes invisible characters, so that different names never look the same.
 pub(crate) fn visible_name(name: &str) -> String {
     let mut shown = String::with_capacity(name.len());
     for (c, unseen) in unseen::characters(name) {
@@ -107,8 +107,8 @@ pub(crate) fn visible_name(name: &str) -> String {
     visible(&shown)
 }
 
-/// The text on one line, with control characters written out: what others have sent must not
-/// steer the reader's terminal.
+/// Returns `text` as one line with control characters escaped, so that text from other users cannot control the
+/// terminal.
 pub(crate) fn visible(text: &str) -> String {
     let mut visible = String::with_capacity(text.len());
     for c in text.chars() {
@@ -122,7 +122,7 @@ pub(crate) fn visible(text: &str) -> String {
     visible
 }
 
-/// The same for JSON, with JSON's own escapes, so that a program reads the same value.
+/// Formats JSON with control characters escaped. Uses JSON escapes, so the output still parses to the same value.
 pub(crate) fn visible_json(value: &serde_json::Value) -> String {
     let mut visible = String::new();
     for c in value.to_string().chars() {
@@ -134,7 +134,7 @@ pub(crate) fn visible_json(value: &serde_json::Value) -> String {
     visible
 }
 
-/// Control characters, and the marks that reorder what is shown.
+/// Returns whether `c` is a control character or a bidirectional mark that reorders the displayed text.
 fn steers(c: char) -> bool {
     c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

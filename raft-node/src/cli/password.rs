@@ -1,5 +1,5 @@
-//! A password, from whoever sits at the terminal or from one line of standard input. Never from the line of the
-//! command, which every user of the machine can read.
+//! Reads a password from the terminal or from one line of standard input. Passwords are never command-line arguments,
+//! because every user of the machine can read those.
 
 use std::io::{BufRead, IsTerminal, Read, Write};
 use std::os::fd::AsFd;
@@ -10,13 +10,14 @@ use quorate_client::secret;
 use super::exit::Failure;
 use super::output::Output;
 
-/// More than the store takes, so that it is the store that says no.
+/// The maximum number of bytes to read. It exceeds the store's limit, so that the store refuses an overlong password.
 const LINE_BYTES_MAX: u64 = 8 << 10;
 
-/// One line of input, without its end. Blanks are part of a password.
+/// One line of input, without its line ending. Spaces are part of the password.
 pub(crate) struct Password {
     pub(crate) text: String,
-    /// With the byte order mark of its file, if that has one. Earlier releases set passwords so.
+    /// The password prefixed with the input's byte order mark, if it has one. Earlier releases set passwords in this
+    /// form.
     pub(crate) with_mark: Option<String>,
 }
 
@@ -28,19 +29,19 @@ pub(crate) fn read() -> Result<Password, Failure> {
     };
     let line = read_line(stdin.lock());
     if silent.is_some() {
-        // The line's own end was not shown either.
+        // The newline that the user typed was not echoed.
         eprintln!();
     }
     line
 }
 
-/// A password that is to be set.
+/// Reads a new password, and warns if it starts or ends with white space.
 pub(crate) fn read_new(output: &Output) -> Result<String, Failure> {
     let password = read()?.text;
     if password.trim() != password {
         output.warn(
             "password_blank",
-            "blanks at the start or end of the line are part of the password",
+            "spaces at the start or end of the line are part of the password",
         );
     }
     Ok(password)
@@ -52,7 +53,7 @@ fn read_line(input: impl BufRead) -> Result<Password, Failure> {
     input
         .read_until(b'\n', &mut bytes)
         .map_err(|error| failed(error.into()))?;
-    // In UTF-16 that byte is only half of a character.
+    // In UTF-16, the byte `\n` is only half of a character, so read the rest of the input.
     if matches!(bytes[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
         input.read_to_end(&mut bytes).map_err(|error| failed(error.into()))?;
     }
@@ -74,7 +75,7 @@ fn read_line(input: impl BufRead) -> Result<Password, Failure> {
     })
 }
 
-/// The terminal shows nothing of what is typed, until this is dropped.
+/// A guard that turns off the terminal's echo until it is dropped.
 struct Silence {
     before: Termios,
 }
@@ -95,7 +96,7 @@ impl Silence {
 
 impl Drop for Silence {
     fn drop(&mut self) {
-        // The terminal is gone if this fails, and its echo with it.
+        // This fails only if the terminal is gone, and then there is nothing to restore.
         let _ = tcsetattr(std::io::stdin().as_fd(), SetArg::TCSAFLUSH, &self.before);
     }
 }

@@ -1,4 +1,4 @@
-//! `quorate pin`, `unpin` and `pins`: the messages that a room shows to everybody first.
+//! `quorate pin`, `unpin` and `pins`: manages a room's pinned messages.
 
 use quorate_client::Client;
 use serde_json::json;
@@ -12,13 +12,13 @@ const EXAMPLES: &str = "Examples:
   quorate pins lobby
   quorate unpin lobby 17 --as alice
 
-The room's owners and moderators pin, and admins; at most 100 messages a room.";
+The room's owners and moderators, and admins, may pin messages. A room can have up to 100 pinned messages.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Pin {
     room: String,
-    /// The message
+    /// Sequence number of the message in the room
     seq: u64,
 }
 

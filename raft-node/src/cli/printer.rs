@@ -1,4 +1,4 @@
-//! Prints from a thread of its own, for commands that must go on, and hear signals, while nobody reads their pipe.
+//! Prints from a dedicated thread, so that a command keeps working and handling signals while its output is blocked.
 
 use std::sync::mpsc::{self, SyncSender};
 use std::time::Duration;
@@ -8,9 +8,9 @@ use tokio::sync::oneshot;
 use super::exit::Failure;
 use super::output::Output;
 
-/// Lines of the log that wait for the reader. More are dropped.
+/// The maximum number of queued print jobs. Further jobs are dropped.
 const LOG_MAX: usize = 256;
-/// At its end a command waits so long for its log to be written.
+/// How long a command waits at exit for its queued output to be written.
 const FLUSH_WITHIN: Duration = Duration::from_secs(1);
 
 type Job = Box<dyn FnOnce(&Output) + Send>;
@@ -23,28 +23,28 @@ impl Printer {
     pub(crate) fn start(output: &Output) -> Self {
         let (jobs, taken) = mpsc::sync_channel::<Job>(LOG_MAX);
         let output = Output::new(output.format());
-        // Nobody joins it: it may be stuck in a write when the process ends.
+        // The thread is never joined, because it may be blocked in a write when the process exits.
         std::thread::spawn(move || taken.into_iter().for_each(|job| job(&output)));
         Self { jobs }
     }
 
-    /// Ends when it is written.
+    /// Queues `print`, and waits until it has run. Fails if the queue is full.
     pub(crate) async fn print(
         &self,
         print: impl FnOnce(&Output) -> Result<(), Failure> + Send + 'static,
     ) -> Result<(), Failure> {
         let (tell, printed) = oneshot::channel();
         let _ = self.jobs.try_send(Box::new(|output| drop(tell.send(print(output)))));
-        let dropped = |_| Failure::local(anyhow::anyhow!("nobody reads what is printed"));
+        let dropped = |_| Failure::local(anyhow::anyhow!("failed to print: the output is not being read"));
         printed.await.map_err(dropped)?
     }
 
-    /// For what matters less than the work: it is dropped if the reader is far behind, and errors are ignored.
+    /// Queues non-essential output without waiting. The output is dropped if the queue is full, and errors are ignored.
     pub(crate) fn log(&self, print: impl FnOnce(&Output) -> Result<(), Failure> + Send + 'static) {
         let _ = self.jobs.try_send(Box::new(|output| drop(print(output))));
     }
 
-    /// As [`Output::warn`], into the log.
+    /// Queues a call of [`Output::warn`] without waiting. The warning is dropped if the queue is full.
     pub(crate) fn warn(&self, code: &'static str, text: String) {
         let _ = self.jobs.try_send(Box::new(move |output| output.warn(code, &text)));
     }

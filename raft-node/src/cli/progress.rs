@@ -1,19 +1,18 @@
-//! How far a long work is: a bar on a terminal, otherwise a line every few seconds. Always on
-//! standard error.
+//! Shows the progress of a long operation on standard error: a bar on a terminal, otherwise a line every few seconds.
 
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// Between two lines where there is no terminal.
+/// The minimum time between two progress lines when standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(3);
 
 pub(crate) struct Progress {
     shown: Shown,
     began: Instant,
     total: u64,
-    /// Where the work began: what had been done before is no part of the rate.
+    /// The position at which this run started. Earlier work does not count towards the rate.
     start: u64,
 }
 
@@ -27,7 +26,7 @@ enum Shown {
 }
 
 impl Progress {
-    /// Of lines.
+    /// Creates a progress display that counts lines.
     pub(crate) fn new(what: &str, total: u64, start: u64) -> Self {
         Self::counting("lines", what, total, start)
     }
@@ -82,7 +81,7 @@ impl Drop for Progress {
     }
 }
 
-/// Per second.
+/// Returns the count per second.
 pub(crate) fn rate(count: u64, time: Duration) -> u64 {
     (count as f64 / time.as_secs_f64().max(0.001)) as u64
 }

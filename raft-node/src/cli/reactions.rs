@@ -11,19 +11,19 @@ use super::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate react lobby 17 👍 --as alice
   quorate react lobby 17 👍 --remove --as alice
-  quorate reactions lobby 17             who has reacted, and how
+  quorate reactions lobby 17             list each user's reactions
 
-A reaction is an emoji or a word of at most 64 bytes; a message takes 100 different ones.";
+A reaction is an emoji or a word of at most 64 bytes. A message can have up to 100 different reactions.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct React {
     room: String,
-    /// The message
+    /// Sequence number of the message in the room
     seq: u64,
     /// An emoji or a short word
     reaction: String,
-    /// Take it back
+    /// Remove the reaction instead of adding it
     #[arg(long)]
     remove: bool,
 }
@@ -57,7 +57,7 @@ impl React {
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Reactions {
     room: String,
-    /// The message
+    /// Sequence number of the message in the room
     seq: u64,
 }
 

@@ -1,4 +1,4 @@
-//! `quorate read` and `receipts`: how far people have read.
+//! `quorate read` and `receipts`: sets and shows read receipts.
 
 use quorate_client::Client;
 use quorate_client::wire::{Receipt, ReceiptList};
@@ -9,18 +9,18 @@ use super::lists;
 use super::output::Output;
 
 const EXAMPLES: &str = "Examples:
-  quorate inbox --as alice          what alice has not read
-  quorate read lobby --as alice     she has read it all
-  quorate read lobby 17 --as alice  up to message 17
-  quorate receipts lobby            how far everybody has read
+  quorate inbox --as alice          show alice's unread counts
+  quorate read lobby --as alice     mark all messages as read
+  quorate read lobby 17 --as alice  mark messages up to 17 as read
+  quorate receipts lobby            show how far each member has read
 
-What was read stays read. Sending a message says it too.";
+Messages cannot be marked as unread again. Sending a message also marks the room as read up to that message.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Read {
     room: String,
-    /// The last message that was read [default: the newest]
+    /// Sequence number of the last message to mark as read [default: the newest message]
     #[arg(value_parser = clap::value_parser!(u64).range(1..))]
     seq: Option<u64>,
 }

@@ -1,4 +1,4 @@
-//! `quorate record …`: JSON values under keys.
+//! `quorate record …`: reads and writes records, which are JSON values stored under keys.
 
 use std::path::Path;
 use std::time::Duration;
@@ -17,15 +17,16 @@ const EXAMPLES: &str = "\
 Examples:
   quorate record put stock longjing 12
   quorate record put orders 17 '{\"tea\": \"longjing\"}' --if-absent
-  quorate record put settings motto '\"Drink tea\"' --ttl 7d    text needs JSON's quotes
+  quorate record put settings motto '\"Drink tea\"' --ttl 7d    a string needs JSON quotes
   quorate record put settings shop - < shop.json
-  quorate record get stock longjing                          prints 12; --output json also has its rev
-  quorate record put stock longjing 11 --if-rev 41           1 if somebody has changed it since
+  quorate record get stock longjing                          prints 12; --output json adds the revision
+  quorate record put stock longjing 11 --if-rev 41           exits with 1 unless the revision is still 41
   quorate record list stock --prefix long
 
-For admins and services. A value is JSON of up to 64 KiB. To change several records at once, use `quorate txn`.";
+Only admins and services may use records. A value is JSON of up to 64 KiB. To change several records at once, use
+`quorate txn`.";
 
-/// A table shows so many characters of a value.
+/// The maximum number of characters of a value that a table shows.
 const VALUE_SHOWN: usize = 80;
 
 #[derive(Debug, Subcommand)]
@@ -33,21 +34,21 @@ const VALUE_SHOWN: usize = 80;
 pub(crate) enum Record {
     /// Print a record's value
     Get { collection: String, key: String },
-    /// Write a record
+    /// Create or overwrite a record
     #[command(after_help = EXAMPLES)]
     Put {
         collection: String,
         key: String,
-        /// JSON; - reads it from standard input
+        /// The value as JSON, or - to read it from standard input
         #[arg(allow_negative_numbers = true)]
         value: String,
-        /// Delete it after this time, such as 90s, 12h or 7d
+        /// Delete the record automatically after this time, such as 90s, 12h or 7d
         #[arg(long, value_name = "TIME", value_parser = parse_life)]
         ttl: Option<Duration>,
-        /// Only if it has this revision
+        /// Write only if the record's current revision is REV
         #[arg(long, value_name = "REV", conflicts_with = "if_absent")]
         if_rev: Option<u64>,
-        /// Only if there is no such record
+        /// Write only if the record does not exist yet
         #[arg(long)]
         if_absent: bool,
         #[command(flatten)]
@@ -57,7 +58,7 @@ pub(crate) enum Record {
     Delete {
         collection: String,
         key: String,
-        /// Only if it has this revision
+        /// Delete only if the record's current revision is REV
         #[arg(long, value_name = "REV")]
         if_rev: Option<u64>,
         #[command(flatten)]
@@ -66,10 +67,10 @@ pub(crate) enum Record {
     /// List a collection's records by key
     List {
         collection: String,
-        /// Only keys that begin with this
+        /// List only keys that start with this prefix
         #[arg(long)]
         prefix: Option<String>,
-        /// At most so many [default: all]
+        /// Maximum number of records to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
@@ -78,7 +79,8 @@ pub(crate) enum Record {
 /// A lock that guards a write.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Fence {
-    /// Only while the lock is held, or the election led, with this token: "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
+    /// Write only if this lock or election is still held with this token. Under `lock run` or `elect`, pass
+    /// "$QUORATE_LOCK:$QUORATE_LOCK_TOKEN"
     #[arg(long, value_name = "NAME:TOKEN", value_parser = parse_fence)]
     if_lock: Option<(String, u64)>,
 }
@@ -161,7 +163,7 @@ fn read_value(given: &str) -> Result<Value, Failure> {
     }
     serde_json::from_str(given).map_err(|error| {
         Failure::Usage(format!(
-            "the value is not JSON: {error}; text needs quotes, as in '\"tea\"'"
+            "the value is not JSON: {error}; a string needs quotes, as in '\"tea\"'"
         ))
     })
 }
@@ -176,7 +178,7 @@ fn row(record: &wire::Record) -> Vec<String> {
     ]
 }
 
-/// For a cell of a table.
+/// Formats `value` as JSON, shortened to fit a table cell.
 pub(crate) fn abridged(value: &Value) -> String {
     let text = value.to_string();
     match text.char_indices().nth(VALUE_SHOWN) {
@@ -185,7 +187,7 @@ pub(crate) fn abridged(value: &Value) -> String {
     }
 }
 
-/// As other times, and whole hours or days. The node checks the bounds.
+/// Parses a ttl like other durations, but also accepts whole hours and days. The node checks the limits.
 fn parse_life(text: &str) -> Result<Duration, String> {
     let whole = |unit: char, seconds: u64| {
         let count: u32 = text.strip_suffix(unit)?.parse().ok()?;

@@ -1,4 +1,4 @@
-//! `quorate recover`: a new cluster from what one node has, when the majority is gone for good.
+//! `quorate recover`: creates a new cluster from one node's data, after a majority of the nodes is permanently lost.
 
 use std::path::PathBuf;
 
@@ -13,29 +13,30 @@ use super::exit::Failure;
 use super::output::Output;
 
 const EXAMPLES: &str = "\
-Use it only when a majority of the nodes is gone for good. If enough of them for a majority can still
-start with their data directories, start them instead: nothing is lost then.
+Use this only when a majority of the nodes is permanently lost. If a majority can still start with
+their data directories, start those nodes instead, and no data is lost.
 
-  1. Stop the nodes that are left.
-  2. quorate recover /var/lib/quorate                      on each of them: changes nothing
-  3. quorate recover /var/lib/quorate --into /var/lib/quorate-new --accept-data-loss
-                                                           on the one whose log ends last
-  4. There, move the old directory away, and the new one into its place.
-  5. Start a new cluster of the machines that you have now, all others with empty directories. Add
-     more nodes when it runs.
+  1. Stop the remaining nodes.
+  2. Inspect each of them. This changes nothing:
+       quorate recover /var/lib/quorate
+  3. On the node whose log ends latest, create the recovered data directory:
+       quorate recover /var/lib/quorate --into /var/lib/quorate-new --accept-data-loss
+  4. On that node, move the old directory away, and move the new one into its place.
+  5. Start a new cluster on the machines that you have now. All other nodes start with empty data
+     directories. Add more nodes once the cluster is running.
 
-The old directories stay as they are. Their nodes can never join the new cluster.";
+The old directories are not modified. Nodes that use them can never join the new cluster.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Recover {
-    /// Data directories of nodes that are left
+    /// Data directories of the surviving nodes
     #[arg(required = true, value_name = "DIR")]
     dirs: Vec<PathBuf>,
-    /// Fill this directory with all that the best of them has
+    /// Write the data of the most up-to-date surviving node into this directory; without this option, only report
     #[arg(long, value_name = "NEW-DIR")]
     into: Option<PathBuf>,
-    /// Yes, what only the lost nodes had is gone
+    /// Confirm that writes stored only on the lost nodes will be lost for good
     #[arg(long, requires = "into")]
     accept_data_loss: bool,
 }
@@ -43,9 +44,9 @@ pub(crate) struct Recover {
 #[derive(Debug, Serialize)]
 struct Report {
     directories: Vec<Found>,
-    /// The one that has most.
+    /// The directory with the most up-to-date log.
     best: String,
-    /// What may be lost, in words.
+    /// Sentences that explain which data may be lost.
     unknown: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     recovered: Option<Done>,
@@ -58,7 +59,7 @@ struct Found {
     #[serde(skip_serializing_if = "Option::is_none")]
     cluster_id: Option<String>,
     voters: Vec<u64>,
-    /// `TERM-LEADER-INDEX`.
+    /// The id of the last log entry, as `TERM-LEADER-INDEX`.
     log_ends_at: String,
     known_committed: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -71,7 +72,7 @@ struct Found {
 #[derive(Debug, Serialize)]
 struct Done {
     into: String,
-    /// Of the log, that were not in the node's state yet.
+    /// The number of log entries that recovery applied because the node had not applied them yet.
     entries_applied: u64,
     ends_at: String,
     files_lost: u64,
@@ -89,13 +90,14 @@ impl Recover {
         let best = survivors
             .iter()
             .max_by_key(|survivor| (survivor.last, survivor.led()))
-            .expect("clap asks for one");
+            .expect("clap requires at least one directory");
         let mut startable = survivors.len();
         for survivor in survivors.iter().filter(|survivor| is_refused(survivor)) {
             startable -= 1;
             let text = format!(
-                "node {} is refused, and cannot start. If its cluster still serves, leave the other nodes as they are, and use \
-                 the recovered directory only for a separate node from which you export the lost writes",
+                "node {} was refused by its cluster and cannot start. If that cluster is still running, leave the \
+                 other nodes alone, and use the recovered directory only for a separate node from which you export \
+                 the lost writes",
                 survivor.node
             );
             output.warn("refused", &text);
@@ -111,7 +113,7 @@ impl Recover {
                 // The refusal matters more than a report that could not be printed.
                 let _ = output.value(&report, || text(&report));
                 return Err(Failure::Usage(
-                    "nothing was done. If you accept that, repeat the command with --accept-data-loss".into(),
+                    "nothing was changed. To accept the possible data loss, add --accept-data-loss".into(),
                 ));
             }
             if startable >= best.quorum() && best.voters.len() > 1 {
@@ -134,7 +136,7 @@ impl Recover {
             });
         }
         let printed = output.value(&report, || text(&report));
-        // Damage that the directory was known to have is part of the accepted loss. Any other is not.
+        // Damage that was reported beforehand is part of the accepted loss. Any other damage is an error.
         match &report.recovered {
             Some(Done {
                 into,
@@ -160,7 +162,7 @@ fn check_same_cluster(survivors: &[Survivor]) -> Result<(), Failure> {
     clusters.dedup();
     match clusters.as_slice() {
         [one, other, ..] => Err(Failure::Usage(format!(
-            "these directories are of different clusters, {one} and {other}"
+            "these directories belong to different clusters, {one} and {other}"
         ))),
         _ => Ok(()),
     }
@@ -180,7 +182,7 @@ fn found(survivor: &Survivor) -> Found {
     }
 }
 
-/// What nobody can know from this directory.
+/// Returns the warnings about data that recovering from `best` may lose. `left` is the number of nodes that can start.
 fn unknown(best: &Survivor, left: usize) -> Vec<String> {
     let mut unknown = Vec::new();
     let (voters, quorum) = (best.voters.len(), best.quorum());
@@ -202,19 +204,19 @@ fn unknown(best: &Survivor, left: usize) -> Vec<String> {
         ));
     }
     unknown.push(format!(
-        "this log ends with {end}. What {quorum} of the other nodes confirmed without this one is lost, and nobody can say \
-         whether there was anything"
+        "this log ends with {end}. Any writes that {quorum} of the other nodes committed without this node are lost. \
+         There is no way to know whether such writes exist"
     ));
     if best.led() {
         unknown.push(
-            "this node led when it stopped: it has all that was acknowledged until then. Only if the others elected \
-             another leader afterwards did they acknowledge more"
+            "this node led the cluster when it stopped, so it has every write acknowledged until then. Later writes \
+             exist only if the other nodes elected a new leader"
                 .to_owned(),
         );
     }
     if best.last > best.committed {
         unknown.push(format!(
-            "entries after {} may never have been acknowledged. They are kept, because they may have been",
+            "entries after {} may never have been acknowledged. They are kept in case they were",
             shown(best.committed)
         ));
     }
@@ -234,7 +236,7 @@ fn text(report: &Report) -> String {
         ));
     }
     if report.directories.len() > 1 {
-        lines.push(format!("{} has most", report.best));
+        lines.push(format!("{} is the most up to date", report.best));
     }
     lines.extend(report.unknown.iter().map(|unknown| format!("- {unknown}")));
     match &report.recovered {
@@ -242,7 +244,7 @@ fn text(report: &Report) -> String {
         Some(done) => {
             let (into, end) = (&done.into, &done.ends_at);
             lines.push(match &done.left_out {
-                None => format!("{into} has all of it, up to entry {end}"),
+                None => format!("{into} has all of the node's data, up to entry {end}"),
                 Some(why) => {
                     format!("{into} has only what could be read, up to entry {end}. The rest of the log is lost: {why}")
                 }

@@ -1,4 +1,4 @@
-//! `quorate redact ROOM SEQ`: takes a message's content away.
+//! `quorate redact ROOM SEQ`: removes the content of a message.
 
 use quorate_client::Client;
 use serde_json::json;
@@ -9,14 +9,14 @@ use super::output::Output;
 const EXAMPLES: &str = "Example:
   quorate redact lobby 17 --as alice
 
-The text goes, with all earlier ones; that there was a message, and by whom, stays. The sender may, the room's
-owners and moderators, and admins.";
+Removes the message's text and all its earlier versions. The history still shows that the message existed and who sent
+it. The sender, the room's owners and moderators, and admins may redact a message.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Redact {
     room: String,
-    /// The message
+    /// Sequence number of the message in the room
     seq: u64,
 }
 

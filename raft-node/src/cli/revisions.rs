@@ -1,4 +1,4 @@
-//! `quorate revisions ROOM SEQ`: what a message said before.
+//! `quorate revisions ROOM SEQ`: lists the earlier texts of an edited message.
 
 use quorate_client::Client;
 use quorate_client::wire::RevisionList;
@@ -9,15 +9,15 @@ use super::output::Output;
 
 const EXAMPLES: &str = "Examples:
   quorate revisions lobby 17                        every earlier text, oldest first
-  quorate history lobby --around 17 --limit 1       what it says now";
+  quorate history lobby --around 17 --limit 1       the current text";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Revisions {
     room: String,
-    /// The message
+    /// Sequence number of the message in the room
     seq: u64,
-    /// At most so many, the oldest [default: all]
+    /// Maximum number of earlier texts to list, starting with the oldest [default: all]
     #[arg(long)]
     limit: Option<u32>,
 }

@@ -1,4 +1,4 @@
-//! `quorate room …`: rooms and their members.
+//! `quorate room …`: manages rooms and their members.
 
 use clap::{Subcommand, ValueEnum};
 use quorate_client::Client;
@@ -26,61 +26,63 @@ pub(crate) enum Room {
     /// Create a room
     Create {
         room: String,
-        /// public: for every user; group: for members; direct: for exactly two
+        /// Who may read and send: every user (public), only members (group), or exactly two members (direct)
         #[arg(long, value_enum, default_value_t = Kind::Public)]
         kind: Kind,
+        /// Title to display for the room
         #[arg(long)]
         title: Option<String>,
-        /// A first member; may be repeated
+        /// Add this user as an initial member; may be repeated
         #[arg(long = "member", value_name = "USER")]
         members: Vec<String>,
-        /// A JSON object
+        /// Custom attributes, as a JSON object
         #[arg(long, value_name = "JSON", value_parser = parse_object)]
         attributes: Option<Attributes>,
     },
     /// Show a room
     Show { room: String },
-    /// List the acting user's rooms by name; root's are all
+    /// List your rooms by name; as root, list all rooms
     List {
-        /// At most so many [default: all]
+        /// Maximum number of rooms to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
     /// List rooms that anybody may join
     Find {
-        /// Only those with this in name or title
+        /// List only rooms whose name or title contains this text
         words: Option<String>,
     },
-    /// Open the direct room with somebody; it is made if there is none
+    /// Show your direct-message room with a user, and create it if it does not exist
     Direct { user: String },
-    /// Want no notifications from a room, as the user of --as or of the token
+    /// Turn off your notifications from a room; needs --as or a user's token
     Mute {
         room: String,
-        /// Want them again
+        /// Unmute the room
         #[arg(long)]
         off: bool,
     },
-    /// Change a room; what is not named stays
+    /// Change a room's settings; settings that you do not give are unchanged
     Update {
         room: String,
+        /// New title
         #[arg(long, conflicts_with = "no_title")]
         title: Option<String>,
         /// Remove the title
         #[arg(long)]
         no_title: bool,
-        /// A JSON object that is merged in; null removes a key
+        /// JSON object to merge into the room's attributes; a null value removes that key
         #[arg(long, value_name = "JSON", value_parser = parse_object)]
         attributes: Option<Attributes>,
-        /// Who may join by himself: anybody, or whoever is invited
+        /// Who may join the room: any user (open), or only invited users (invite)
         #[arg(long, value_enum)]
         join: Option<Join>,
-        /// Keep only the newest so many messages
+        /// Keep only the newest N messages, and delete older ones
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
         keep_messages: Option<u64>,
-        /// Keep messages only for so many days
+        /// Delete messages that are older than this number of days
         #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u64).range(1..=36_500))]
         keep_days: Option<u64>,
-        /// Keep all messages from now on
+        /// Remove both retention limits, and keep all messages from now on
         #[arg(long, conflicts_with_all = ["keep_messages", "keep_days"])]
         keep_all: bool,
     },
@@ -89,18 +91,19 @@ pub(crate) enum Room {
     /// List a room's members
     Members {
         room: String,
-        /// At most so many [default: all]
+        /// Maximum number of members to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
-    /// Become a member, as the user of --as or of the token
+    /// Join a room; needs --as or a user's token
     Join { room: String },
-    /// Be a member no more, as the user of --as or of the token
+    /// Leave a room; needs --as or a user's token
     Leave { room: String },
-    /// Add a member, or give one another role
+    /// Add a member, or change a member's role
     Add {
         room: String,
         user: String,
+        /// Role of the user in the room [default for a new member: member]
         #[arg(long, value_enum)]
         role: Option<Role>,
     },
@@ -128,11 +131,11 @@ pub(crate) enum Join {
     Invite,
 }
 
-/// Who joins or leaves.
+/// The caller on whose behalf `room join` and `room leave` act.
 #[derive(Debug)]
 pub(crate) enum Who {
     User(String),
-    /// The cluster knows whose it is.
+    /// The token's user, whose name must be fetched from the cluster.
     HasToken,
     Root,
 }
@@ -233,7 +236,7 @@ impl Room {
     }
 }
 
-/// Whose token it is.
+/// Returns the name of the token's user. Fails for root, which cannot be a member.
 async fn who_asks(client: &Client) -> Result<String, Failure> {
     match client.me().await?.user {
         user if user == names::ROOT => Err(is_root()),
@@ -242,7 +245,7 @@ async fn who_asks(client: &Client) -> Result<String, Failure> {
 }
 
 fn is_root() -> Failure {
-    Failure::Usage("root is never a member: say who, with --as USER or a user's --token".into())
+    Failure::Usage("root cannot be a room member: act as a user, with --as USER or a user's --token".into())
 }
 
 fn list(rooms: Vec<wire::Room>, output: &Output) -> Result<(), Failure> {

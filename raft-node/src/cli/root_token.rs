@@ -1,7 +1,7 @@
-//! Where the administrator's tokens come from: a file, else the environment. Never the command line, which every
-//! user of the machine can read, and never the file of settings, which is shown around.
+//! Loads the root (administrator) tokens from a file, or else from the environment. They never come from the command
+//! line, which every user of the machine can read, or from the configuration file, which is often shared.
 //!
-//! Each line is a token, and all of them count. A node reads the file again while it serves.
+//! Each line is a token, and all of them are accepted. A running node reloads the file when it changes.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -11,14 +11,15 @@ use quorate_api::RootToken;
 use quorate_client::secret;
 use raft_node::config::InvalidConfig;
 
-/// Taken where no file is named.
+/// The environment variable that is used if no token file is given.
 pub(super) const VARIABLE: &str = "QUORATE_ROOT_TOKEN";
-/// A change needs two. A file with more is refused: it is probably something else.
+/// The maximum number of tokens. A rotation needs only two, so a file with more than this is probably the wrong file.
 const TOKENS_MAX: usize = 8;
-/// A change counts when two looks in a row have seen it, so that a half-written file never does.
+/// How often the file is read. A change applies only after two identical reads in a row, to skip half-written files.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// The first token, which also accepts the others.
+/// Loads the tokens and returns the first, which is set to accept the others too. Returns `None` if none are
+/// configured.
 pub(super) fn find(file: Option<&Path>, variable: Option<String>) -> Result<Option<RootToken>, InvalidConfig> {
     let tokens = match (file, variable.filter(|text| !text.is_empty())) {
         (Some(path), _) => read(path),
@@ -30,7 +31,7 @@ pub(super) fn find(file: Option<&Path>, variable: Option<String>) -> Result<Opti
     Ok(tokens.into_iter().next())
 }
 
-/// The token that a client sends when it is given the content of a file, as by `QUORATE_TOKEN=$(cat FILE)`.
+/// Returns the first token in `content`, so that `QUORATE_TOKEN=$(cat FILE)` works for a file with several lines.
 pub(super) fn first_of(content: String) -> String {
     let first = lines(content.as_bytes())
         .ok()
@@ -43,7 +44,7 @@ fn read(path: &Path) -> Result<Vec<RootToken>, String> {
     parse(&bytes).map_err(|why| format!("root-token-file: {}: {why}", path.display()))
 }
 
-/// At least one.
+/// Parses one token per line. On success, there is at least one token.
 fn parse(bytes: &[u8]) -> Result<Vec<RootToken>, String> {
     let lines = lines(bytes)?;
     match lines.first() {
@@ -58,8 +59,8 @@ fn parse(bytes: &[u8]) -> Result<Vec<RootToken>, String> {
     lines.iter().map(token).collect()
 }
 
-/// Without comments: a token that was commented out must not count with its `#`. A file's only line is never a comment,
-/// because a token may begin with `#`.
+/// Returns the numbered lines without comments, so that a commented-out token is not accepted with its `#`. A file's
+/// only line is never treated as a comment, because a token may begin with `#`.
 fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
     let mut lines = secret::lines(bytes)?;
     if lines.len() > 1 {
@@ -68,9 +69,9 @@ fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
     Ok(lines)
 }
 
-/// Makes `root` accept what the file holds, until the process ends. The thread is its own because the disk may hang.
+/// Keeps `root` in sync with the token file until the process exits. Uses its own thread, because the disk may hang.
 pub(super) fn keep_current(path: PathBuf, root: RootToken) -> std::io::Result<()> {
-    // A pipe gives its content only once.
+    // A pipe can be read only once.
     if !path.is_file() {
         return Ok(());
     }
@@ -93,7 +94,7 @@ struct Watch {
     path: PathBuf,
     root: RootToken,
     last: Option<Reading>,
-    /// What was last applied, or warned of.
+    /// The last result that was applied or logged as a warning.
     settled: Option<Reading>,
 }
 
@@ -108,7 +109,7 @@ impl Watch {
     }
 
     fn look(&mut self) {
-        // Else a token that was commented out would count with its `#`.
+        // A lone line with a new leading `#` is a commented-out token, and must not be accepted as a token.
         let is_comment = |token: &RootToken| token.text().starts_with('#') && !self.root.accepts(token.text());
         let reading = read(&self.path).and_then(|tokens| match tokens.iter().any(is_comment) {
             true => Err("its only line is a comment".to_owned()),
@@ -121,11 +122,11 @@ impl Watch {
         match &reading {
             Ok(tokens) => {
                 self.root.accept_only(tokens);
-                tracing::info!(tokens = tokens.len(), "the root tokens of the file are in use");
+                tracing::info!(tokens = tokens.len(), "loaded the root tokens from the file");
             }
             Err(why) => tracing::warn!(
                 why,
-                "the root token's file cannot be used: the earlier tokens still count"
+                "the root token file cannot be used: the previous tokens remain valid"
             ),
         }
         raft_node::root_token_metrics::set(reading.as_ref().ok().map(Vec::len));
@@ -133,17 +134,17 @@ impl Watch {
     }
 }
 
-/// Warns of a token that looks like a comment, and of a file that others than its owner can read.
+/// Returns a warning if the token looks like a comment, or if users other than the owner can access the file.
 pub(super) fn advice(file: &Path) -> Option<String> {
     let metadata = std::fs::metadata(file).ok()?;
-    // A pipe gives its content only once.
+    // A pipe can be read only once.
     if metadata.is_file() && read(file).is_ok_and(|tokens| tokens[0].text().starts_with('#')) {
-        return Some("root-token-file: its only line begins with #, and counts as the token with that #".to_owned());
+        return Some("root-token-file: its only line begins with #, which is treated as part of the token".to_owned());
     }
     let mode = metadata.permissions().mode();
     (mode & 0o077 != 0).then(|| {
         format!(
-            "root-token-file: {} can be read by others than its owner (mode {:o}): chmod 600",
+            "root-token-file: {} is accessible to users other than its owner (mode {:o}): run chmod 600 on it",
             file.display(),
             mode & 0o777
         )

@@ -1,4 +1,4 @@
-//! `quorate search WORDS`: messages by what they say.
+//! `quorate search WORDS`: searches the text of messages.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,32 +12,32 @@ use super::output::{Output, visible, visible_name};
 
 const EXAMPLES: &str = "Examples:
   quorate search green tea --as ada          both words, in the rooms that ada is a member of
-  quorate search '\"green tea\"' --room lobby  the two words side by side
+  quorate search '\"green tea\"' --room lobby  the exact phrase
   quorate search 龙井 --sender bob --after 2026-01-01T00:00:00Z --order newest
-  quorate history lobby --around 17          what was said around a result";
+  quorate history lobby --around 17          show the messages around a result";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Search {
-    /// Whole words that a message must all have, in any case and with any accents
+    /// Whole words that must all occur in a message; case and accents are ignored
     #[arg(required = true)]
     words: Vec<String>,
-    /// Only this room [default: your rooms; for root, all]
+    /// Search only this room [default: your rooms; for root, all rooms]
     #[arg(long)]
     room: Option<String>,
-    /// Only messages of this user
+    /// Only messages sent by this user
     #[arg(long, value_name = "USER")]
     sender: Option<String>,
     /// Only messages sent before this time (RFC 3339)
     #[arg(long, value_name = "TIME")]
     before: Option<String>,
-    /// Only messages sent at this time or later
+    /// Only messages sent at or after this time (RFC 3339)
     #[arg(long, value_name = "TIME")]
     after: Option<String>,
-    /// Which come first
+    /// Sort order: best match first, or newest first
     #[arg(long, value_enum, default_value_t = Order::Best)]
     order: Order,
-    /// At most so many
+    /// Maximum number of results
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
 }

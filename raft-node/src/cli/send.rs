@@ -1,4 +1,4 @@
-//! `quorate send ROOM TEXT`: one message, or each line of standard input as one.
+//! `quorate send ROOM TEXT`: sends one message, or one message for each line of standard input.
 
 use std::path::PathBuf;
 
@@ -16,44 +16,45 @@ use super::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate send lobby 'hello, everyone' --as alice
   quorate send lobby 'I agree' --reply-to 17 --as bob
-  quorate send lobby 'It is.' --thread 17 --as bob       apart from the conversation
+  quorate send lobby 'It is.' --thread 17 --as bob       reply in the thread of message 17
   quorate send lobby 'tea, @carol?' --mention carol --as bob
   quorate send lobby 'our cat' --file cat.jpg --as bob
   quorate send lobby --as alice -- '-text that begins with a hyphen'
   seq 1 100 | quorate send lobby - --client-id job-7 --as alice
 
-With --client-id the same message is never sent twice, also by a second run: the first seq is
-answered again.";
+With --client-id, repeating the command does not create a duplicate message. It prints the sequence
+number of the original message instead.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Send {
     room: String,
-    /// The text; - reads lines from standard input and sends each as a message
+    /// Text of the message, or - to send each line of standard input as a message
     #[arg(required_unless_present_any = ["file", "file_id"])]
     text: Option<String>,
-    /// Upload this file and send it along; up to 10
+    /// Upload this file and attach it; may be repeated, for up to 10 files
     #[arg(long, value_name = "PATH")]
     file: Vec<PathBuf>,
-    /// Send along a file that is uploaded already
+    /// Attach a file that is already uploaded, by its id; may be repeated
     #[arg(long, value_name = "ID")]
     file_id: Vec<String>,
-    /// The sender's own id of the message, 1 to 128 bytes; with -, line n (from 1) has ID:n
+    /// Your own id for the message (1 to 128 bytes), which prevents duplicates. With standard input, line n (from 1)
+    /// gets the id ID:n
     #[arg(long, value_name = "ID")]
     client_id: Option<String>,
-    /// The seq that is answered
+    /// Reply to the message with this sequence number
     #[arg(long, value_name = "SEQ")]
     reply_to: Option<u64>,
-    /// Answer this message in a thread of its own
+    /// Post in the thread of the message with this sequence number
     #[arg(long, value_name = "SEQ")]
     thread: Option<u64>,
-    /// Whom the message calls: members, or --mention-room for all
+    /// Mention this member of the room; may be repeated
     #[arg(long, value_name = "USER")]
     mention: Vec<String>,
-    /// Call everybody in the room: for its owners and moderators
+    /// Mention everybody in the room (owners and moderators only)
     #[arg(long, conflicts_with = "mention")]
     mention_room: bool,
-    /// text, action, notice … [default: text]
+    /// Kind of message, such as text, action or notice [default: text]
     #[arg(long)]
     kind: Option<String>,
 }
@@ -70,7 +71,7 @@ impl Send {
         }
         if key.is_some() {
             return Err(Failure::Usage(
-                "--idempotency-key is for one message; with - use --client-id".into(),
+                "--idempotency-key works only for a single message; with standard input (-), use --client-id".into(),
             ));
         }
         let mut lines = BufReader::new(tokio::io::stdin());
@@ -84,7 +85,7 @@ impl Send {
             {
                 break;
             }
-            let hint = || format!("this was line {number} of standard input");
+            let hint = || format!("at line {number} of standard input");
             let text = std::str::from_utf8(without_line_end(&line))
                 .map_err(|_| Failure::Usage("the line is not UTF-8".into()).midway(hint()))?;
             let client_id = self.client_id.as_ref().map(|id| format!("{id}:{number}"));
@@ -96,11 +97,11 @@ impl Send {
 
     async fn with_files(&self, client: &Client, text: String, key: Option<String>) -> Result<Sent, Failure> {
         if text == "-" {
-            return Err(Failure::Usage("files go with one message, not with -".into()));
+            return Err(Failure::Usage("files cannot be attached when the text is -".into()));
         }
         if self.file.len() + self.file_id.len() > MESSAGE_FILES_MAX {
             return Err(Failure::Usage(format!(
-                "a message has at most {MESSAGE_FILES_MAX} files"
+                "a message can have at most {MESSAGE_FILES_MAX} files"
             )));
         }
         let mut sources = Vec::new();
@@ -110,7 +111,7 @@ impl Send {
         let key = key.unwrap_or_else(|| uuid::Uuid::new_v4().to_string());
         let mut message = self.message(text, self.client_id.clone());
         for (number, source) in sources.iter().enumerate() {
-            // A second run with the message's key must get the same ids, or it would be another message.
+            // Derive each upload's key from the message's key, so that a retry gets the same file ids and message.
             let own_key = Digest(Sha256::digest(format!("{key} {number}")).into()).to_string();
             let uploaded = file::upload(&client.with_key(&own_key)?, source).await;
             message.files.push(uploaded?.id);
@@ -138,7 +139,7 @@ fn show(sent: &Sent, output: &Output) -> Result<(), Failure> {
     output.value(sent, || format!("{} {}", sent.room, sent.seq))
 }
 
-/// The line without LF or CRLF.
+/// Returns `line` without its trailing LF or CRLF.
 pub(crate) fn without_line_end(line: &[u8]) -> &[u8] {
     let line = line.strip_suffix(b"\n").unwrap_or(line);
     line.strip_suffix(b"\r").unwrap_or(line)

@@ -1,6 +1,5 @@
-//! `quorate serve`: runs a node. A setting is a flag, an environment variable (`QUORATE_…`) or a
-//! key of a TOML file, under the same name in each; the flag wins over the environment, the
-//! environment over the file, the file over the default.
+//! `quorate serve`: runs a node. Each setting can be given under the same name as a flag, an environment variable
+//! (`QUORATE_…`) or a key in a TOML file. Flags override the environment, and the environment overrides the file.
 
 mod check;
 
@@ -34,175 +33,190 @@ Example (the first of three nodes; the others differ in id, addresses and direct
   quorate serve --id 1 --data-dir data/node-1 --initial-cluster $V \\
     --client-addr 127.0.0.1:7101 --peer-addr 127.0.0.1:7201
 
-Every flag is also an environment variable (--data-dir: QUORATE_DATA_DIR) and a key of the
-file that --config names (data_dir = \"data/node-1\"). A flag wins over the environment, the
-environment over the file. An unknown key in the file is an error.
-The times satisfy
+Each setting can also be given as an environment variable (QUORATE_DATA_DIR for --data-dir) or as a
+key in the --config file (data_dir = \"data/node-1\"). Flags override the environment, and the
+environment overrides the file. An unknown key in the file is an error.
+
+The Raft timers must satisfy:
   3 x heartbeat-interval-ms <= election-timeout-min-ms < election-timeout-max-ms";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Serve {
-    /// A TOML file with settings
+    /// TOML file to read settings from
     #[arg(long, env = "QUORATE_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
-    /// Do not start: test the settings, secret files, certificates, addresses and data directory, and exit with 0 only
-    /// if the node would start. Run it as the node's user; the node may be running
+    /// Check the settings, secret files, certificates, addresses and data directory instead of starting, and exit with
+    /// 0 only if the node would start. Run this as the node's system user; it is safe while the node is running
     #[arg(long)]
     check: bool,
     #[command(flatten)]
     settings: Settings,
 }
 
-/// One layer of settings: what the line and the environment say, or what the file says.
-/// The names of the fields are the names of flags (with `-` for `_`) and of keys.
+/// One layer of settings, either from flags and the environment or from the file. A field's name is also its key in the
+/// file and, with `-` for `_`, its flag.
 #[derive(Debug, Default, Clone, PartialEq, clap::Args, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Settings {
-    /// This node's id, one of the initial cluster's
+    /// This node's id, a number from 1: its id in --initial-cluster, or a new id with --join
     #[arg(long, env = "QUORATE_ID", value_name = "N")]
     id: Option<u64>,
-    /// Holds everything that the node keeps; made if it is missing
+    /// Directory for all of the node's data; created if it does not exist
     #[arg(long, env = "QUORATE_DATA_DIR", value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// Where to listen for clients
+    /// Address to listen on for clients (HTTP API)
     #[arg(long, env = "QUORATE_CLIENT_ADDR", value_name = "IP:PORT")]
     client_addr: Option<SocketAddr>,
-    /// Where to listen for peers
+    /// Address to listen on for the other nodes
     #[arg(long, env = "QUORATE_PEER_ADDR", value_name = "IP:PORT")]
     peer_addr: Option<SocketAddr>,
-    /// The voters of the first start, the same on each: ID=PEER=URL,…
+    /// The nodes of a new cluster, as comma-separated ID=PEER=URL entries (node id, peer address, client URL); must be
+    /// the same on all of them
     #[arg(long, env = "QUORATE_INITIAL_CLUSTER", value_name = "VOTERS")]
     initial_cluster: Option<String>,
-    /// Instead of the initial cluster, for a node that is added later: client URLs of the cluster
+    /// Comma-separated client URLs of an existing cluster to join, instead of --initial-cluster. Then add this node
+    /// with `quorate node add`
     #[arg(long, env = "QUORATE_JOIN", value_name = "URL,…")]
     join: Option<String>,
-    /// How clients reach this node [default: as in the initial cluster, else the client address]
+    /// URL at which clients reach this node [default: from --initial-cluster, else from --client-addr]
     #[arg(long, env = "QUORATE_ADVERTISE_CLIENT_URL", value_name = "URL")]
     advertise_client_url: Option<String>,
-    /// How peers reach this node [default: as in the initial cluster, else the peer address]
+    /// Address at which the other nodes reach this node [default: from --initial-cluster, else --peer-addr]
     #[arg(long, env = "QUORATE_ADVERTISE_PEER_ADDR", value_name = "HOST:PORT")]
     advertise_peer_addr: Option<String>,
-    /// How far apart the nodes are, there and back, as ping says: sets the three times below to 3, 9 and 18 times
-    /// that, and never below their defaults; the same on all nodes [default: 0]
+    /// Network round-trip time between the nodes, as measured by ping; at most 400. Sets the heartbeat interval and the
+    /// two election timeouts to 3, 9 and 18 times this value, but not below their defaults. Use the same value on all
+    /// nodes [default: 0]
     #[arg(long, env = "QUORATE_ROUND_TRIP_MS", value_name = "MS")]
     round_trip_ms: Option<u64>,
-    /// How often the leader is heard [default: 50]
+    /// How often the leader sends heartbeats to the other nodes [default: 50]
     #[arg(long, env = "QUORATE_HEARTBEAT_INTERVAL_MS", value_name = "MS")]
     heartbeat_interval_ms: Option<u64>,
-    /// The shortest silence after which a node campaigns [default: 300]
+    /// Minimum time without a heartbeat from the leader before a node starts an election [default: 300]
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MIN_MS", value_name = "MS")]
     election_timeout_min_ms: Option<u64>,
-    /// The longest such silence, and the leader's lease [default: 600]
+    /// Maximum time without a heartbeat from the leader before a node starts an election; also the length of the
+    /// leader's lease [default: 600]
     #[arg(long, env = "QUORATE_ELECTION_TIMEOUT_MAX_MS", value_name = "MS")]
     election_timeout_max_ms: Option<u64>,
-    /// The log kept, in bytes: beyond it, or up to an eighth earlier, a snapshot is taken and half of it goes [default: 536870912]
+    /// Size limit of the Raft log. At this size, or up to an eighth earlier, the node takes a snapshot and cuts the log
+    /// to half the limit [default: 536870912, which is 512 MiB]
     #[arg(long, env = "QUORATE_LOG_BYTES_MAX", value_name = "BYTES")]
     log_bytes_max: Option<u64>,
-    /// How old kept entries of the log get [default: 86400]
+    /// Delete Raft log entries that are older than this [default: 86400, which is 1 day]
     #[arg(long, env = "QUORATE_LOG_AGE_MAX_S", value_name = "SECONDS")]
     log_age_max_s: Option<u64>,
-    /// How old changes get in the journal, from which followers of the whole store go on [default: 604800]
+    /// How long the journal (the change history that `quorate changes`, consumer groups and hooks read) keeps a change
+    /// [default: 604800, which is 7 days]
     #[arg(long, env = "QUORATE_JOURNAL_AGE_MAX_S", value_name = "SECONDS")]
     journal_age_max_s: Option<u64>,
-    /// How many changes the journal keeps, of about 20 bytes each [default: 100000000]
+    /// Maximum number of changes in the journal; each takes about 20 bytes [default: 100000000]
     #[arg(long, env = "QUORATE_JOURNAL_CHANGES_MAX", value_name = "N")]
     journal_changes_max: Option<u64>,
-    /// With less free disk than this, writes are refused (507) and deletions go on [default: 268435456]
+    /// With less free disk space than this, writes are refused with HTTP 507; deletions still work [default: 268435456,
+    /// which is 256 MiB]
     #[arg(long, env = "QUORATE_DISK_FREE_MIN", value_name = "BYTES")]
     disk_free_min: Option<u64>,
-    /// What is read often and should fit in memory: blocks of RocksDB's tables, uncompressed [default: 50331648]
+    /// Memory for caching frequently read data (RocksDB's uncompressed block cache) [default: 50331648, which is 48
+    /// MiB]
     #[arg(long, env = "QUORATE_BLOCK_CACHE_BYTES", value_name = "BYTES")]
     block_cache_bytes: Option<u64>,
-    /// How often the leader compares the states of all nodes; 0: never [default: 600]
+    /// How often the leader verifies that all nodes have the same data; 0 means never [default: 600]
     #[arg(long, env = "QUORATE_VERIFY_INTERVAL_S", value_name = "SECONDS")]
     verify_interval_s: Option<u64>,
-    /// Requests a second that a user may make on this node; root is not limited; 0: no limit [default: 0]
+    /// Maximum requests per second for each user on this node, except root; 0 means no limit [default: 0]
     #[arg(long, env = "QUORATE_USER_RATE_LIMIT", value_name = "N")]
     user_rate_limit: Option<u32>,
-    /// Requests that a user may make at once [default: the user rate limit]
+    /// Maximum number of requests that a user may make in one burst [default: the value of --user-rate-limit]
     #[arg(long, env = "QUORATE_USER_RATE_BURST", value_name = "N")]
     user_rate_burst: Option<u32>,
-    /// The largest file that this node takes [default: 104857600, which is 100 MiB]
+    /// Maximum size of a file uploaded to this node [default: 104857600, which is 100 MiB]
     #[arg(long, env = "QUORATE_FILE_BYTES_MAX", value_name = "BYTES")]
     file_bytes_max: Option<u64>,
-    /// What all files of one user may take; root is not limited; 0: no limit [default: 10737418240, which is 10 GiB]
+    /// Maximum total size of each user's files, except root's; 0 means no limit [default: 10737418240, which is 10 GiB]
     #[arg(long, env = "QUORATE_FILE_QUOTA", value_name = "BYTES")]
     file_quota: Option<u64>,
-    /// `off`: this node removes its search index and refuses searches, which saves CPU time and disk [default: on]
+    /// Full-text search. With `off`, this node deletes its search index and refuses searches, which saves CPU time and
+    /// disk space [default: on]
     #[arg(long, env = "QUORATE_SEARCH", value_enum)]
     search: Option<Search>,
-    /// Threads that requests and Raft share, at most 255 [default: one less than there are cores, at least 1]
+    /// Number of threads for requests and Raft, at most 255 [default: the number of cores minus 1, at least 1]
     #[arg(long, env = "QUORATE_WORKER_THREADS", value_name = "N")]
     worker_threads: Option<NonZeroU8>,
-    /// Plays an older build, for tests of mixed clusters
+    /// Support cluster versions only up to N, like an older build; for tests of mixed-version clusters
     #[arg(long, env = "QUORATE_CLUSTER_VERSION_MAX", value_name = "N", hide = true)]
     cluster_version_max: Option<u32>,
-    /// Listen for clients beyond loopback, although anyone who connects is the administrator
+    /// Allow a client address other than loopback without `--auth on`. Anyone who can connect is then the administrator
     #[arg(long, env = "QUORATE_INSECURE_LISTEN", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     insecure_listen: Option<bool>,
-    /// With an empty data directory, replace the member at this node's address under a new id: for pods that lose their disk
+    /// If the data directory is empty, join under a new id and replace the cluster's node that has this node's address.
+    /// For containers that restart after losing their disk
     #[arg(long, env = "QUORATE_REPLACE_IF_EMPTY", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     replace_if_empty: Option<bool>,
-    /// `on`: whoever has no token is refused. `open`: anyone is who he says, and listens on loopback [default: open]
+    /// Authentication. `on`: requests need a valid token. `open`: any client may act as any user or as root, so the
+    /// node listens only on loopback unless --insecure-listen is set [default: open]
     #[arg(long, env = "QUORATE_AUTH", value_enum)]
     auth: Option<Auth>,
-    /// Holds the administrator's token, the same on all nodes; else it is taken from QUORATE_ROOT_TOKEN
+    /// File with the root (administrator) token, which must be the same on all nodes. Without it, the token is read
+    /// from QUORATE_ROOT_TOKEN
     #[arg(long, env = "QUORATE_ROOT_TOKEN_FILE", value_name = "FILE")]
     root_token_file: Option<PathBuf>,
-    /// `open`: whoever has no token may make an account, with a password; only with `--auth on` [default: closed]
+    /// With `open`, anyone may create their own account with a password; requires `--auth on` [default: closed]
     #[arg(long, env = "QUORATE_SIGN_UP", value_enum)]
     sign_up: Option<SignUp>,
-    /// How long a user stays signed in: 90s, 15m, 12h, 30d [default: 30d]
+    /// How long a user stays signed in, such as 90s, 15m, 12h or 30d [default: 30d]
     #[arg(long, env = "QUORATE_SESSION_TTL", value_name = "TIME")]
     session_ttl: Option<String>,
-    /// A proxy or a network of proxies, such as 10.0.0.0/8, whose X-Forwarded-For or Forwarded says where a client
-    /// is; may be given again
+    /// Address or network of a reverse proxy, such as 10.0.0.0/8, whose X-Forwarded-For or Forwarded header is trusted
+    /// for the client's address; may be repeated
     #[arg(long, env = "QUORATE_TRUSTED_PROXY", value_name = "CIDR", value_delimiter = ',')]
     trusted_proxy: Option<Vec<String>>,
-    /// An origin whose pages may ask this node from a browser, such as `https://app.example.org`; may be given again;
-    /// only with `--auth on`
+    /// Origin whose web pages may call this node from a browser (CORS), such as `https://app.example.org`; may be
+    /// repeated; requires `--auth on`
     #[arg(long, env = "QUORATE_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',')]
     cors_origin: Option<Vec<String>>,
-    /// A network, such as 10.1.0.0/16, that notifications may go to although it is not public; every user can then have
-    /// requests sent there; may be given again
+    /// Non-public network, such as 10.1.0.0/16, that notifications and hooks may be sent to. Any user can then make the
+    /// node send requests to that network; may be repeated
     #[arg(long, env = "QUORATE_OUTGOING_ALLOW", value_name = "CIDR", value_delimiter = ',')]
     outgoing_allow: Option<Vec<String>>,
-    /// How the push services of browsers reach you, such as `mailto:ops@example.org`; some refuse to work without it
+    /// Your contact address for the browsers' push services, such as `mailto:ops@example.org`; some services require
+    /// one
     #[arg(long, env = "QUORATE_PUSH_CONTACT", value_name = "URL")]
     push_contact: Option<String>,
-    /// Encrypts the connections of clients: a file with this node's certificate, and those of its authority (PEM).
-    /// `quorate cert` makes one. It is read again when it changes
+    /// Enable TLS for clients with this PEM file: the node's certificate, followed by those of its issuers. `quorate
+    /// cert` creates one. The file is reloaded when it changes
     #[arg(long, env = "QUORATE_TLS_CERT", value_name = "FILE")]
     tls_cert: Option<PathBuf>,
-    /// The key of that certificate (PEM)
+    /// PEM file with the private key for --tls-cert
     #[arg(long, env = "QUORATE_TLS_KEY", value_name = "FILE")]
     tls_key: Option<PathBuf>,
-    /// Encrypts the connections between nodes: this node's certificate, which is for node-ID.quorate.internal
+    /// Enable TLS between nodes with this PEM file: the node's certificate for the name node-ID.quorate.internal
     #[arg(long, env = "QUORATE_PEER_TLS_CERT", value_name = "FILE")]
     peer_tls_cert: Option<PathBuf>,
-    /// The key of that certificate
+    /// PEM file with the private key for --peer-tls-cert
     #[arg(long, env = "QUORATE_PEER_TLS_KEY", value_name = "FILE")]
     peer_tls_key: Option<PathBuf>,
-    /// The certificate of the authority (CA) that has issued the certificates of all nodes, and of no other cluster's
+    /// PEM file of the certificate authority (CA) that issued all nodes' peer certificates. Do not share this CA with
+    /// another cluster
     #[arg(long, env = "QUORATE_PEER_TLS_CA", value_name = "FILE")]
     peer_tls_ca: Option<PathBuf>,
-    /// Also serve connections without TLS, on both ports, while a running cluster is changed to TLS
+    /// Also accept connections without TLS, on both ports; use this while switching a running cluster to TLS
     #[arg(long, env = "QUORATE_TLS_OPTIONAL", value_name = "BOOL", num_args = 0..=1, require_equals = true,
           default_missing_value = "true")]
     tls_optional: Option<bool>,
-    /// Other systems whose tokens sign users in: only in the file.
+    /// External systems whose tokens sign users in. Can be set only in the file.
     #[arg(skip)]
     issuer: Option<Vec<IssuerSettings>>,
-    /// Write who does what, from where, as a line of JSON each, to this file; `-`: to standard output
+    /// Append an audit log (who did what, from which address) to this file as JSON lines; `-` means standard output
     #[arg(long, env = "QUORATE_AUDIT", value_name = "FILE")]
     audit: Option<PathBuf>,
-    /// [default: text on a terminal, else json]
+    /// Format of the log on standard error [default: text on a terminal, else json]
     #[arg(long, env = "QUORATE_LOG_FORMAT", value_enum)]
     log_format: Option<LogFormat>,
-    /// Which events are logged, such as info or info,raft_node=debug [default: info,openraft=error]
+    /// Log level or filter, such as info or info,raft_node=debug [default: info,openraft=error]
     #[arg(long, env = "QUORATE_LOG_FILTER", value_name = "FILTER")]
     log_filter: Option<String>,
 }
@@ -229,7 +243,8 @@ enum SignUp {
 }
 
 impl Serve {
-    /// Runs the node until it is told to stop, or only checks it. `ca_file`: whom to trust at `https://` addresses.
+    /// Runs the node until it is asked to stop, or only checks its settings with `--check`. `ca_file` holds the
+    /// authorities to trust for `https://` addresses.
     pub(crate) fn run(self, ca_file: Option<PathBuf>, output: &Output) -> Result<(), Failure> {
         let settings = match &self.config {
             Some(path) => self.settings.or(read_file(path)?),
@@ -270,8 +285,8 @@ impl Serve {
             .enable_all()
             .build()
             .map_err(Failure::local)?;
-        // The runtime is dropped before the process ends: a thread that still works in RocksDB while the
-        // process's statics are taken down aborts it.
+        // The runtime must be dropped before the process exits. A thread that is still inside RocksDB while static
+        // objects are destroyed would abort the process.
         let dropped = logging.count_dropped();
         match replace_if_empty {
             true => runtime.block_on(raft_node::serve::run_replacing_if_empty(config, dropped)),
@@ -281,15 +296,15 @@ impl Serve {
     }
 }
 
-/// One core is left to the log's writer, for whose fsync all writes wait, and to RocksDB's flushes and compactions. With
-/// a thread for that core too, the threads wake each other for work that is done sooner where it is.
+/// Returns the number of cores minus one. The spare core is for the log writer, whose fsync all writes wait for, and
+/// for RocksDB's flushes and compactions. With one worker per core, waking other workers costs more time than it saves.
 fn worker_threads_default() -> u8 {
     let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
     u8::try_from(cores.saturating_sub(1).max(1)).unwrap_or(u8::MAX)
 }
 
 impl Settings {
-    /// These settings, and where they say nothing, the others'.
+    /// Merges two layers, using `other` for each setting that `self` does not have.
     fn or(self, other: Settings) -> Settings {
         Settings {
             id: self.id.or(other.id),
@@ -341,7 +356,7 @@ impl Settings {
         }
     }
 
-    /// Fills in the defaults and checks the whole.
+    /// Fills in the defaults and validates the resulting configuration.
     fn into_config(self) -> Result<Config, InvalidConfig> {
         let id = required(self.id, "id")?;
         let join: Vec<String> = self
@@ -368,7 +383,7 @@ impl Settings {
             true => "https",
             false => "http",
         };
-        // An id that is not in the initial cluster is refused by the check below, in its words.
+        // If the id is not in the initial cluster, `config.check()` below reports that.
         let own = initial_cluster.iter().find(|member| member.id == id).cloned();
         let (own_url, own_peer) = match own {
             Some(member) => (member.client_url, member.peer_addr),
@@ -391,7 +406,7 @@ impl Settings {
         let cors_origins: Vec<String> = cors_origins.collect::<Result<_, _>>()?;
         if !cors_origins.is_empty() && !enforced {
             return Err(InvalidConfig(
-                "cors-origin: it needs `--auth on`; without it any page that asks is the administrator".to_owned(),
+                "cors-origin: it needs `--auth on`; without it, those web pages could act as root".to_owned(),
             ));
         }
         if !issuers.is_empty() && !enforced {
@@ -404,7 +419,7 @@ impl Settings {
         let round_trip_ms = self.round_trip_ms.unwrap_or(0);
         if round_trip_ms > ROUND_TRIP_MS_MAX {
             return Err(InvalidConfig(format!(
-                "round-trip-ms: {round_trip_ms} is more than {ROUND_TRIP_MS_MAX}; keep the nodes of a cluster nearer"
+                "round-trip-ms: {round_trip_ms} is more than {ROUND_TRIP_MS_MAX}; place the nodes closer together"
             )));
         }
         let timers = Timers::of_round_trip(round_trip_ms);
@@ -453,7 +468,7 @@ impl Settings {
     }
 }
 
-/// A certificate and its key, or neither. `of`: what their names begin with.
+/// Requires a certificate and its key to be given together or not at all. `of` is the prefix of the settings' names.
 fn pair(of: &str, cert: Option<PathBuf>, key: Option<PathBuf>) -> Result<Option<KeyFiles>, InvalidConfig> {
     match (cert, key) {
         (None, None) => Ok(None),
@@ -492,7 +507,7 @@ fn parse_audit(path: PathBuf) -> Result<Target, InvalidConfig> {
     }
 }
 
-/// As RFC 8292, section 2.1, has it.
+/// Checks that the push contact is a `mailto:` or `https:` URI, as RFC 8292, section 2.1, asks.
 fn parse_contact(text: String) -> Result<String, InvalidConfig> {
     let mail = text.strip_prefix("mailto:").filter(|address| address.contains('@'));
     match mail.or(text.strip_prefix("https://")) {
@@ -511,17 +526,17 @@ fn parse_networks(setting: &str, texts: Option<Vec<String>>) -> Result<Vec<IpNet
         .collect()
 }
 
-/// An address alone is the network that has only it.
+/// Parses a network in CIDR notation. A plain address is a network of that one address.
 fn parse_network(setting: &str, text: &str) -> Result<IpNet, InvalidConfig> {
     let network = text.parse().or_else(|_| text.parse::<IpAddr>().map(IpNet::from));
     network.map_err(|_| {
         InvalidConfig(format!(
-            "{setting}: {text:?} is not a network such as 10.0.0.0/8 or fd00::/8, nor an address"
+            "{setting}: {text:?} is not an IP address or a network such as 10.0.0.0/8 or fd00::/8"
         ))
     })
 }
 
-/// A number and a unit, in milliseconds.
+/// Parses a whole number with the unit `s`, `m`, `h` or `d`, and returns milliseconds.
 pub(super) fn parse_ttl(text: &str) -> Result<u64, InvalidConfig> {
     let unit_ms = |unit| match unit {
         "s" => Some(1000_u64),
@@ -563,7 +578,7 @@ fn parse_file(text: &str) -> Result<Settings, String> {
     toml::from_str(text).map_err(|error| {
         let line = error.span().map(|span| text[..span.start].matches('\n').count() + 1);
         let message = error.message().replace('\n', " ");
-        // A value may be a secret in the wrong place, and the line's number says enough.
+        // Do not quote the value, which may be a misplaced secret. The line number is enough.
         let message = match message
             .split_once(": string \"")
             .zip(message.rsplit_once("\", expected "))
@@ -583,7 +598,7 @@ mod tests {
 
     use super::*;
 
-    /// The settings as a command of their own.
+    /// Wraps the settings, so that they can be parsed as a command line.
     #[derive(Debug, Parser)]
     struct Line {
         #[command(flatten)]
@@ -592,7 +607,7 @@ mod tests {
 
     const CLUSTER: &str = "1=127.0.0.1:7201=http://127.0.0.1:7101";
 
-    /// Enough to start, as a file has it.
+    /// Returns the minimal settings that a node needs, parsed from TOML.
     fn file() -> Settings {
         let text = format!(
             "id = 1\ndata_dir = \"file\"\nclient_addr = \"127.0.0.1:7101\"\npeer_addr = \"127.0.0.1:7201\"\n\
@@ -640,7 +655,7 @@ mod tests {
             .expect("a good configuration");
         assert!(
             !closed.insecure_listen,
-            "a flag can also take back what the file permits"
+            "a flag can turn off a setting that the file turns on"
         );
     }
 
@@ -649,13 +664,13 @@ mod tests {
         for [flag, variable, key] in settings(|_| true) {
             assert_eq!(key, flag.replace('-', "_"));
             assert_eq!(variable, format!("QUORATE_{}", key.to_uppercase()));
-            // A value of a wrong type: the key is known if the complaint is not that it is unknown.
+            // Use a value of the wrong type. Any error other than "unknown field" shows that the key exists.
             let error = parse_file(&format!("{key} = [[1]]")).expect_err("no setting is a list of lists");
             assert!(!error.contains("unknown field"), "{key}: {error}");
         }
     }
 
-    /// Flag, variable and key of each setting of a kind.
+    /// Returns the flag, variable and key of each setting that `of_kind` selects.
     fn settings(of_kind: fn(&clap::Arg) -> bool) -> BTreeSet<[String; 3]> {
         Line::command()
             .get_arguments()
@@ -674,7 +689,7 @@ mod tests {
     #[test]
     fn the_documented_settings_are_those_that_there_are() {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/CLI.md");
-        let text = std::fs::read_to_string(path).expect("the page of the commands");
+        let text = std::fs::read_to_string(path).expect("docs/CLI.md is readable");
         let (_, section) = text.split_once("## Settings of a node").expect("the section");
         let section = section.split("\n## ").next().expect("the section");
         let documented: BTreeSet<[String; 3]> = section
@@ -682,7 +697,7 @@ mod tests {
             .filter_map(|line| {
                 let mut cells = line.strip_prefix("| `--")?.split("` | `");
                 let [flag, variable, key] = [cells.next()?, cells.next()?, cells.next()?];
-                // Its value, and the default behind the last of the three, are for readers.
+                // Strip the value placeholder after the flag, and the default column after the key.
                 let flag = flag.split([' ', '[']).next()?;
                 let key = key.split('`').next()?;
                 Some([flag, variable, key].map(str::to_owned))
@@ -717,13 +732,13 @@ mod tests {
     #[test]
     fn pages_and_other_systems_need_accounts() {
         let origin = line(&["--cors-origin", "https://app.example.org/"]).or(file());
-        let error = origin.into_config().expect_err("an open node is the administrator's");
+        let error = origin.into_config().expect_err("cors-origin requires --auth on");
         assert!(error.to_string().contains("--auth on"), "{error}");
         let error = line(&["--auth", "on", "--cors-origin", "*"]).or(file()).into_config();
         assert!(error.expect_err("no origin").to_string().contains("cors-origin"));
         let text = "[[issuer]]\nissuer = \"i\"\naudience = \"a\"\njwks_url = \"https://a/k\"\n";
         let settings = parse_file(text).expect("a good file").or(file());
-        let error = settings.into_config().expect_err("nobody has to sign in");
+        let error = settings.into_config().expect_err("an issuer requires --auth on");
         assert!(error.to_string().starts_with("issuer: "), "{error}");
     }
 
@@ -803,7 +818,7 @@ mod tests {
     #[test]
     fn an_open_node_has_no_sign_up() {
         let refused = line(&["--sign-up", "open"]).or(file()).into_config();
-        let said = refused.expect_err("everybody is root").to_string();
+        let said = refused.expect_err("open sign-up requires --auth on").to_string();
         assert!(said.contains("--auth on"), "{said}");
         assert!(line(&["--sign-up", "closed"]).or(file()).into_config().is_ok());
     }
@@ -894,7 +909,7 @@ mod tests {
 
     #[test]
     fn slips_are_named() {
-        let said = |settings: Settings| settings.into_config().expect_err("a slip").to_string();
+        let said = |settings: Settings| settings.into_config().expect_err("an invalid setting").to_string();
         assert_eq!(
             said(Settings {
                 data_dir: None,

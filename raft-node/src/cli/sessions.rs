@@ -1,4 +1,4 @@
-//! `quorate session …`: where somebody is signed in.
+//! `quorate session …`: lists, opens and ends a user's sessions.
 
 use clap::Subcommand;
 use quorate_client::Client;
@@ -14,32 +14,32 @@ const EXAMPLES: &str = "Examples:
   quorate session list --user alice --token \"$ROOT_TOKEN\"
   quorate session open alice --device kiosk --token \"$ROOT_TOKEN\"
 
-The number is the first column of the list. Whoever has the session's token is signed out.";
+`session end` takes the number in the first column of `session list`, and makes that session's token invalid.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Session {
-    /// List your sessions, the oldest first
+    /// List your sessions, oldest first
     List {
-        /// Of this user: for admins
+        /// List this user's sessions instead (admins only)
         #[arg(long)]
         user: Option<String>,
     },
-    /// Sign a user in without a password, and print the token: for admins
+    /// Sign a user in without a password, and print the token (admins only)
     Open {
         user: String,
-        /// What the session is for, in words
+        /// Label for the session, such as kiosk; shown by `session list`
         #[arg(long)]
         device: Option<String>,
-        /// How many seconds it lasts [default: as for everybody]
+        /// Lifetime of the session in seconds [default: the node's --session-ttl]
         #[arg(long, value_name = "SECONDS")]
         ttl_s: Option<u64>,
     },
     /// End one of your sessions
     End {
-        /// Its number
+        /// Number of the session, as shown by `session list`
         session: u64,
-        /// Of this user: for admins
+        /// End a session of this user instead (admins only)
         #[arg(long)]
         user: Option<String>,
     },

@@ -1,11 +1,11 @@
-//! The signals that ask a command to end, for commands that have something to finish or to pass on.
+//! Receives termination signals, for commands that must clean up or forward the signal before they exit.
 
 use nix::sys::signal::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::exit::Failure;
 
-/// INT, TERM and HUP.
+/// Listeners for SIGINT, SIGTERM and SIGHUP.
 pub(crate) struct Signals {
     interrupt: tokio::signal::unix::Signal,
     terminate: tokio::signal::unix::Signal,
@@ -30,7 +30,7 @@ impl Signals {
     }
 }
 
-/// As shells say that a signal has ended a command.
+/// Returns the exit code that shells use for a command killed by `signal`: 128 plus its number.
 pub(crate) fn exit_by(signal: Signal) -> Failure {
     Failure::Exit(128 + signal as u8)
 }

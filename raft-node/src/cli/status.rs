@@ -1,4 +1,4 @@
-//! `quorate status`: the cluster as the first node that answers sees it.
+//! `quorate status`: shows the cluster, as reported by the first node that responds.
 
 use std::time::{Duration, Instant};
 
@@ -11,19 +11,19 @@ use super::{node, verify};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate status            the nodes, the leader, and which changes of the nodes are under way
-  quorate status --verify   has every node hash its state at one entry of the log, and compares
+  quorate status            show the nodes, the leader, and membership changes in progress
+  quorate status --verify   compare hashes of all nodes' data at the same log entry
 
-Ends with 1 while there is no leader; with --verify also unless all nodes have the same state.";
+Exits with 1 if the cluster has no leader. With --verify, exits with 1 unless all nodes have the same data.";
 
-/// Some heartbeats.
+/// How long to wait for a node that has just started to learn of the leader. Spans several heartbeats.
 const SETTLED_WITHIN: Duration = Duration::from_secs(2);
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(50);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Status {
-    /// Compare the states of all nodes; reads each whole state [default of --timeout: 60]
+    /// Check that all nodes have the same data. Each node reads all of its data, so --timeout defaults to 60 seconds
     #[arg(long)]
     verify: bool,
 }
@@ -38,7 +38,8 @@ impl Status {
     }
 }
 
-/// The cluster as a node sees it. One that has just started knows from the others who leads, and some moments later by itself.
+/// Fetches the cluster status. A node that has just started may list another node as leader before it has received a
+/// heartbeat from it. In that case, retries briefly until the node knows the leader itself.
 pub(super) async fn settled(client: &Client) -> Result<Cluster, Failure> {
     let until = Instant::now() + SETTLED_WITHIN;
     loop {
@@ -51,7 +52,7 @@ pub(super) async fn settled(client: &Client) -> Result<Cluster, Failure> {
     }
 }
 
-/// Prints the cluster. Fails where it has no leader, so that scripts can wait for one.
+/// Prints the cluster. Fails if it has no leader, so that scripts can wait for one.
 fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
     node::table(cluster, &cluster.nodes, output)?;
     let people = output.format() == Format::Table;
@@ -77,13 +78,13 @@ fn show(cluster: &Cluster, output: &Output) -> Result<(), Failure> {
     Ok(())
 }
 
-/// A line for each node that is not current.
+/// Returns one line for each node that has a problem.
 fn problems(cluster: &Cluster) -> String {
     let line = |node: &ClusterNode| Some(format!("\nnode {}: {}", node.id, visible(node.problem.as_ref()?)));
     cluster.nodes.iter().filter_map(line).collect()
 }
 
-/// Those that are under way or have failed, below an empty line; nothing where there are none.
+/// Returns one line for each membership change that is in progress or has failed. Each line starts with a newline.
 fn changes(cluster: &Cluster) -> String {
     let lines = cluster
         .changes

@@ -1,4 +1,4 @@
-//! `quorate tail [ROOM]`: follows a room, or all of the caller's, across failovers.
+//! `quorate tail [ROOM]`: prints new messages of one room or of all the caller's rooms, and resumes after a failover.
 
 use quorate_client::wire::{Edited, Redacted};
 use quorate_client::{Client, EventBody, Level, PageFrom, StreamFrom};
@@ -10,29 +10,30 @@ use super::history::{line, time};
 use super::output::{Output, visible};
 
 const EXAMPLES: &str = "Examples:
-  quorate tail lobby                         the last 10 messages, then what comes
-  quorate tail lobby --from 1 --output json  the whole room as JSON lines, then what comes
-  quorate tail lobby --last 0                only what comes
-  quorate tail --as alice                    what comes in all rooms of alice
+  quorate tail lobby                         the last 10 messages, then new ones
+  quorate tail lobby --from 1 --output json  the whole room as JSON lines, then new messages
+  quorate tail lobby --last 0                only new messages
+  quorate tail --as alice                    new messages in all of alice's rooms
 
-Edits and redactions are shown as they come, by the seq of their message; as JSON they have \"event\":
-\"edit\" or \"redact\", and messages have none. Goes on when nodes fail, from the last message it has shown, until ctrl-c.";
+Edits and redactions are printed as they happen, with the sequence number of their message. In JSON output they have
+an \"event\" field (\"edit\" or \"redact\"), which messages lack. If a node fails, the command resumes after the last
+message that it printed. Stop it with ctrl-c.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Tail {
-    /// Without it, all rooms of the acting user, from now on
+    /// Room to follow [default: all your rooms, new messages only]
     room: Option<String>,
-    /// Begin with this message
+    /// Start at the message with this sequence number
     #[arg(long, value_name = "SEQ", requires = "room", conflicts_with = "last", value_parser = clap::value_parser!(u64).range(1..))]
     from: Option<u64>,
-    /// Begin with the last so many messages
+    /// Start with the last N messages
     #[arg(long, value_name = "N", requires = "room", default_value_t = 10)]
     last: u64,
 }
 
 impl Tail {
-    /// The seq that the first message to be shown comes behind.
+    /// Returns the seq after which printing starts.
     async fn after(&self, client: &Client, room: &str, outage: &mut Outage) -> Result<u64, Failure> {
         if let Some(seq) = self.from {
             return Ok(seq - 1);
@@ -66,7 +67,7 @@ impl Tail {
     }
 }
 
-/// Messages, and what becomes of them, whichever messages that is: those from before may be edited too.
+/// Prints a message, an edit or a redaction. Edits and redactions may concern messages that were never printed.
 fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failure> {
     let of = |room: &str, line: String| match with_room {
         true => format!("{room}  {line}"),
@@ -98,7 +99,7 @@ fn show(event: &EventBody, with_room: bool, output: &Output) -> Result<(), Failu
     }
 }
 
-/// What is no message says so: a program that reads messages only passes over what has `event`.
+/// The JSON form of an event that is not a message. A program that wants only messages can skip objects with `event`.
 #[derive(Serialize)]
 struct Told<'a, T> {
     event: &'static str,

@@ -1,4 +1,4 @@
-//! A store that lives in a test: whatever it is asked, the test's function answers.
+//! A fake HTTP server for tests, whose responses come from a function that the test supplies.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-/// Status and body of an answer; null is none. Instead of an answer, none breaks the connection.
+/// The status and body of a response. A null body is sent as empty. `None` closes the connection without a response.
 pub(crate) type Answer = Option<(u16, Value)>;
 
-/// Answers `(method, path with query, body)` as node 1 until the test ends, and returns the URL.
+/// Starts a fake node 1 and returns its URL. It calls `answer(method, path with query, body)` for each request.
 pub(crate) async fn serve<F>(answer: F) -> String
 where
     F: Fn(&str, &str, &[u8]) -> Answer + Send + Sync + 'static,
@@ -19,7 +19,7 @@ where
     serve_as(move |method, path, body| (1, answer(method, path, body))).await
 }
 
-/// The same, but the function also says which node answers, as a load balancer does.
+/// Like `serve`, but `answer` also returns the id of the responding node, to simulate a load balancer.
 pub(crate) async fn serve_as<F>(answer: F) -> String
 where
     F: Fn(&str, &str, &[u8]) -> (u64, Answer) + Send + Sync + 'static,
@@ -35,7 +35,7 @@ where
     url
 }
 
-/// A URL at which nothing listens. Its port is held until the process ends.
+/// Returns a URL at which nothing listens. Its port stays reserved until the process exits.
 pub(crate) fn dead_url() -> String {
     let socket = TcpSocket::new_v4().expect("a socket");
     socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
@@ -44,7 +44,7 @@ pub(crate) fn dead_url() -> String {
     url
 }
 
-/// A client that gives up soon.
+/// Returns a client with a short time-out.
 pub(crate) fn client(url: &str) -> Client {
     let options = Options {
         deadline: Duration::from_secs(5),
@@ -59,7 +59,7 @@ pub(crate) fn refusal(status: u16, code: &str) -> (u16, Value) {
     (status, problem)
 }
 
-/// One request a connection.
+/// Serves one request, and then closes the connection.
 async fn converse<F>(mut socket: TcpStream, answer: Arc<F>) -> Option<()>
 where
     F: Fn(&str, &str, &[u8]) -> (u64, Answer),

@@ -1,4 +1,4 @@
-//! `quorate threads` and `thread`: answers that stand apart from a room's conversation.
+//! `quorate threads` and `thread`: lists a room's threads, and shows the replies in one thread.
 
 use std::sync::OnceLock;
 
@@ -11,15 +11,15 @@ use super::lists;
 use super::output::{Output, visible};
 
 const EXAMPLES: &str = "Examples:
-  quorate send lobby 'It is.' --thread 17 --as bob   an answer to message 17, in its thread
-  quorate threads lobby                              all threads, those with the newest answers first
-  quorate thread lobby 17                            message 17 and its answers";
+  quorate send lobby 'It is.' --thread 17 --as bob   reply in the thread of message 17
+  quorate threads lobby                              list all threads, most recent reply first
+  quorate thread lobby 17                            show message 17 and its replies";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Threads {
     room: String,
-    /// At most so many [default: all]
+    /// Maximum number of threads to list [default: all]
     #[arg(long)]
     limit: Option<u32>,
 }
@@ -54,7 +54,7 @@ impl Threads {
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Thread {
     room: String,
-    /// The message that it answers
+    /// Sequence number of the message that starts the thread
     seq: u64,
 }
 

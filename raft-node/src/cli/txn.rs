@@ -1,4 +1,4 @@
-//! `quorate txn`: several writes that are applied together or not at all.
+//! `quorate txn`: applies several writes atomically.
 
 use std::path::PathBuf;
 
@@ -18,16 +18,17 @@ const EXAMPLES: &str = r#"Examples:
             {"method": "POST", "path": "/v1/rooms/tea/messages", "body": {"text": "One Longjing is sold."}}]}
   END
 
-A condition has a path, and "rev" or "absent": true. If all hold, "then" runs, otherwise "else". An operation is a
-write of the API; if one is refused, none is applied. There are up to 128 conditions and 128 operations.
+Each condition in "if" has a "path", and either "rev" (the expected revision) or "absent": true. If all conditions
+hold, the operations in "then" run; otherwise those in "else" run. Each operation is a write request of the HTTP API.
+If one is refused, none is applied. A transaction can have up to 128 conditions and 128 operations.
 
-If a condition does not hold and there is no "else", nothing is written and the exit code is 1. With an "else" it is
-0, and "succeeded" in --output json says which ran."#;
+If a condition does not hold and there is no "else", nothing is written and the exit code is 1. With an "else", the
+exit code is 0, and the field "succeeded" of --output json is false."#;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Txn {
-    /// The transaction as JSON; - is standard input
+    /// JSON file with the transaction, or - for standard input
     #[arg(default_value = "-")]
     file: PathBuf,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `quorate user …`.
+//! `quorate user …`: manages user accounts.
 
 use std::path::PathBuf;
 
@@ -19,9 +19,10 @@ const EXAMPLES: &str = "Examples:
   quorate user list --output json";
 
 const EXPORT: &str = "\
-user.json has the profile, the rooms, and what the user's programs keep; messages/ROOM.jsonl what he
-said in a room, as `quorate export` writes it. An admin also gets what he said in rooms that he has
-left. It reads all messages of these rooms, which may take long.
+user.json contains the user's profile, rooms, settings, and the data that their apps have stored.
+messages/ROOM.jsonl contains their messages in each room, in the format of `quorate export`. If an
+admin runs the export, it also covers rooms that the user has left. The command reads all messages
+of these rooms, which may take a long time.
 
 Example:
   quorate user export alice --dir alice";
@@ -36,14 +37,16 @@ pub(crate) enum User {
     /// Create a user
     Create {
         user: String,
+        /// Name to display for the user
         #[arg(long)]
         display_name: Option<String>,
+        /// Email address
         #[arg(long)]
         email: Option<String>,
-        /// A JSON object
+        /// Custom attributes, as a JSON object
         #[arg(long, value_name = "JSON", value_parser = parse_object)]
         attributes: Option<Attributes>,
-        /// Ask for a password to sign in with, or read it from one line of standard input
+        /// Set a password: prompt for it on a terminal, or read one line from standard input
         #[arg(long)]
         password_stdin: bool,
     },
@@ -51,75 +54,80 @@ pub(crate) enum User {
     Show { user: String },
     /// List users by name
     List {
-        /// At most so many [default: all]
+        /// Maximum number of users to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
-    /// Change a user; what is not named stays
+    /// Change a user's details; details that you do not give are unchanged
     Update {
         user: String,
-        /// Another name; the one before still leads to the user
+        /// New user name; the old name still refers to this user
         #[arg(long, value_name = "NAME")]
         rename: Option<String>,
+        /// New display name
         #[arg(long)]
         display_name: Option<String>,
+        /// New email address
         #[arg(long, conflicts_with = "no_email")]
         email: Option<String>,
         /// Remove the email address
         #[arg(long)]
         no_email: bool,
-        /// The https:// address of a picture, or the id that `quorate file put` printed
+        /// Profile picture: an https:// URL, or a file id from `quorate file put`
         #[arg(long, value_name = "URL|ID", conflicts_with = "no_avatar")]
         avatar: Option<String>,
-        /// Remove the picture
+        /// Remove the profile picture
         #[arg(long)]
         no_avatar: bool,
-        /// A JSON object that is merged in; null removes a key
+        /// JSON object to merge into the user's attributes; a null value removes that key
         #[arg(long, value_name = "JSON", value_parser = parse_object)]
         attributes: Option<Attributes>,
-        /// Ask for a new password, or read it from one line of standard input; the user's other sessions end
+        /// Set a new password: prompt for it on a terminal, or read one line from standard input. Ends the user's other
+        /// sessions
         #[arg(long, conflicts_with = "no_password")]
         password_stdin: bool,
-        /// `admin`: may do whatever root may; `service`: a program, with the rights of a user; `user`
+        /// New role. `user`: an ordinary user. `service`: a trusted program, which may also read all changes and use
+        /// records, hooks and the service registry. `admin`: has all rights of root
         #[arg(long, value_parser = ["user", "service", "admin"])]
         role: Option<String>,
-        /// Remove the password: the user's other sessions end, and he cannot sign in any more
+        /// Remove the password, which disables sign-in by password and ends the user's other sessions
         #[arg(long)]
         no_password: bool,
     },
-    /// Let a user set a new password: prints a token that is good once, for a day; for admins
+    /// Print a single-use token, valid for a day, with which the user can set a new password (admins only)
     ResetPassword { user: String },
-    /// Set a new password with such a token
+    /// Set a new password, using a token from `user reset-password`
     SetPassword {
         user: String,
-        /// The token that an admin asked for
+        /// The token that `user reset-password` printed
         #[arg(long, env = "QUORATE_RESET_TOKEN", hide_env_values = true, value_name = "TOKEN")]
         reset_token: String,
     },
-    /// Write everything that is stored about a user into a folder; for himself and admins
+    /// Export everything that is stored about a user to a directory (that user and admins only)
     #[command(after_help = EXPORT)]
     Export {
         user: String,
-        /// Made if it is not there
+        /// Directory to write to; created if it does not exist
         #[arg(long, value_name = "FOLDER")]
         dir: PathBuf,
     },
-    /// Show by which other systems a user can be signed in; with --add or --remove, change that
+    /// List, add or remove the external identities (JWT issuer and subject) with which a user can sign in
     #[command(after_help = IDENTITIES)]
     Identities {
         user: String,
-        /// The `iss` and `sub` of the system's tokens for the user; for admins
+        /// Link an identity to the user: the `iss` and `sub` claims of the external system's tokens (admins only)
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"], conflicts_with = "remove")]
         add: Vec<String>,
+        /// Unlink an identity from the user
         #[arg(long, num_args = 2, value_names = ["ISSUER", "SUBJECT"])]
         remove: Vec<String>,
     },
     /// Delete a user
     Delete { user: String },
-    /// Take no direct messages, invitations and mentions from somebody, as the user of --as or of the token
+    /// Block a user's direct messages, invitations and mentions; needs --as or a user's token
     Block {
         user: String,
-        /// Take them again
+        /// Unblock the user
         #[arg(long)]
         off: bool,
     },
@@ -266,7 +274,7 @@ impl User {
     }
 }
 
-/// clap has seen to it that there are both or none.
+/// Converts the values of `--add` or `--remove`. clap guarantees that there are either two or none.
 fn identity(words: Vec<String>) -> Option<wire::Identity> {
     let [issuer, subject] = words.try_into().ok()?;
     Some(wire::Identity { issuer, subject })
@@ -300,14 +308,14 @@ pub(crate) fn parse_object(text: &str) -> Result<Attributes, String> {
     serde_json::from_str(text).map_err(|error| format!("expected a JSON object: {error}"))
 }
 
-/// A merge patch of the fields that were named; none is a slip.
+/// Builds a JSON merge patch from the fields that were given. Returns a usage error if none was given.
 pub(crate) fn patch<const N: usize>(fields: [(&str, Option<Value>); N]) -> Result<Value, Failure> {
     let patch: Attributes = fields
         .into_iter()
         .filter_map(|(name, value)| Some((name.to_owned(), value?)))
         .collect();
     if patch.is_empty() {
-        return Err(Failure::Usage("nothing to update was named".into()));
+        return Err(Failure::Usage("nothing to update: give at least one option (see --help)".into()));
     }
     Ok(patch.into())
 }

@@ -1,4 +1,4 @@
-//! `quorate user export NAME`: everything that is stored about one person.
+//! `quorate user export NAME`: exports everything that is stored about one user.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,23 +17,23 @@ use super::lists;
 use super::output::Output;
 use super::progress::Progress;
 
-/// The contract's largest page.
+/// The largest page size that the API allows.
 const PAGE: u32 = 500;
-/// The session in which a person's own things are read.
+/// The device label of the temporary session that an admin opens to read the user's private data.
 const SESSION: &str = "quorate user export";
 
-/// `user.json`.
+/// The content of `user.json`.
 #[derive(Debug, Serialize)]
 struct Person {
     user: User,
     rooms: Vec<Summary>,
-    /// What his programs keep for him.
+    /// The key-value data that the user's apps have stored.
     data: BTreeMap<String, Value>,
     blocked: Vec<Blocked>,
     devices: Vec<PushDevice>,
     notifications: NotificationSettings,
     sessions: Vec<SessionInfo>,
-    /// By which other systems he can be signed in.
+    /// The external identities with which the user can sign in.
     identities: Vec<Identity>,
 }
 
@@ -49,7 +49,7 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
     let (me, user) = (client.me().await?, client.user(name).await?);
     let messages_dir = dir.join("messages");
     std::fs::create_dir_all(&messages_dir)
-        .map_err(|error| Failure::Usage(format!("failed to make {}: {error}", messages_dir.display())))?;
+        .map_err(|error| Failure::Usage(format!("failed to create {}: {error}", messages_dir.display())))?;
     let person = match me.id == user.id {
         true => person(&client, user).await?,
         false => {
@@ -64,7 +64,7 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
             person?
         }
     };
-    // Admins also find what he said in rooms that he has left.
+    // An admin searches all rooms, which also finds messages in rooms that the user has left.
     let rooms: Vec<Room> = match me.role {
         UserRole::Admin => {
             let page = async |limit, cursor: Option<String>| {
@@ -94,7 +94,7 @@ pub(super) async fn run(client: Client, name: &str, dir: &Path, output: &Output)
     })
 }
 
-/// Asked as the person himself.
+/// Fetches the user's private data. The client must be authenticated as that user.
 async fn person(himself: &Client, user: User) -> Result<Person, Failure> {
     let page = async |limit, cursor: Option<String>| {
         let page = himself.overview(limit, cursor.as_deref()).await?;
@@ -125,14 +125,15 @@ async fn person(himself: &Client, user: User) -> Result<Person, Failure> {
 fn write_person(path: &Path, person: &Person) -> Result<(), Failure> {
     let mut target = Target::create(path)?;
     let mut text = serde_json::to_vec_pretty(person)
-        .context("a person is plain JSON")
+        .context("failed to encode user.json")
         .map_err(Failure::Local)?;
     text.push(b'\n');
     target.write(&text)?;
     target.finish()
 }
 
-/// What he said in a room, as `quorate export` writes it. No file if that is nothing.
+/// Writes the user's messages in one room in the format of `quorate export`, and returns their number. Creates no file
+/// if there are none.
 async fn write_messages(client: &Client, room: &Room, sender: u64, dir: &Path) -> Result<u64, Failure> {
     let path: PathBuf = dir.join(format!("{}.jsonl", room.room));
     let mut target: Option<Target> = None;

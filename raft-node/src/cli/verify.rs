@@ -1,4 +1,4 @@
-//! `quorate status --verify`: whether all nodes have the same state.
+//! `quorate status --verify`: checks whether all nodes have the same state.
 
 use std::time::Duration;
 
@@ -8,12 +8,13 @@ use quorate_client::wire::{NodeHash, Verification};
 use super::exit::Failure;
 use super::output::{Format, Output};
 
-/// Each node reads its whole state for it. This is also the most that a node can be asked to take.
+/// The default time-out. It is long, because each node reads its whole state. It is also the maximum that a node
+/// allows.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Prints what each node has. Fails unless all were compared and have the same.
+/// Prints each node's state hash. Fails unless all nodes were compared and their hashes are equal.
 pub(crate) async fn run(client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
-    // Finds a node that answers, so that the long question does not go to one that is silent.
+    // Find a responsive node first, so that the request with the long time-out does not go to a hung node.
     client.cluster().await?;
     let timeout = timeout.unwrap_or(TIMEOUT);
     let verification = client.with_times(timeout, timeout).verify().await?;
@@ -42,7 +43,7 @@ fn row(node: &NodeHash) -> Vec<String> {
     vec![node.id.to_string(), node.hash.clone().unwrap_or_default(), how]
 }
 
-/// Which nodes differ, or else why it cannot be said that all agree.
+/// Returns a message that names the differing nodes or explains why the result is inconclusive. `None` if all agree.
 fn disagreement(verification: &Verification) -> Option<String> {
     if verification.agree {
         return None;
@@ -67,7 +68,7 @@ fn disagreement(verification: &Verification) -> Option<String> {
             )
         }
         ([], Some((node, error))) => format!("node {node} was not compared: {error}"),
-        ([], None) => "the nodes have different states, and none is that of most of them".to_owned(),
+        ([], None) => "the nodes have different states, and no majority agrees on one".to_owned(),
     })
 }
 
@@ -102,7 +103,7 @@ mod tests {
         }
     }
 
-    /// Nodes 1, 2, 3 …
+    /// Builds a result for nodes 1, 2, 3 … from each node's hash or error, and whether it differs.
     fn verification(agree: bool, nodes: &[(Result<&str, &str>, bool)]) -> Verification {
         let nodes = nodes.iter().zip(1..).map(|((hash, differs), id)| NodeHash {
             id,
@@ -137,6 +138,6 @@ mod tests {
         );
         let tie = [(Ok("a"), false), (Ok("b"), false)];
         let words = said(false, &tie).expect("a disagreement");
-        assert!(words.contains("none is that of most"), "{words}");
+        assert!(words.contains("no majority agrees"), "{words}");
     }
 }

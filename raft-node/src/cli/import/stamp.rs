@@ -1,13 +1,13 @@
-//! The time at the beginning of a log's line, as IRC programs write it.
+//! Parses the timestamps that IRC clients write at the start of a log line.
 
 use jiff::civil::Date;
 
 use super::clock::Shown;
 
-/// What stands between the parts of a line. Text that was copied from a browser has the last one.
+/// The characters that separate the parts of a line. Text copied from a browser contains no-break spaces.
 pub(crate) const BLANKS: [char; 3] = [' ', '\t', '\u{a0}'];
 
-/// What a line says of its time.
+/// The date and time of day found in a line. Either may be missing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Stamp {
     pub(crate) day: Option<Day>,
@@ -17,15 +17,16 @@ pub(crate) struct Stamp {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Day {
     Date(Date),
-    /// HexChat writes no year.
+    /// A date without a year, as HexChat writes it.
     OfYear {
         month: i8,
         day: i8,
     },
 }
 
-/// `14:03`, `[14:03]`, both also with seconds, and before them `2025-11-03` or `Nov 03`. What
-/// follows begins with the blank or tab behind the stamp.
+/// Splits a line into its leading timestamp and the rest, which keeps its leading space or tab.
+///
+/// Accepts `14:03` and `[14:03]`, optionally with seconds and with a date in front (`2025-11-03` or `Nov 03`).
 pub(crate) fn split(line: &str) -> Option<(Stamp, &str)> {
     if let Some(inside) = line.strip_prefix('[') {
         let (stamp, rest) = day_and_clock(inside)?;
@@ -42,14 +43,14 @@ fn day_and_clock(text: &str) -> Option<(Stamp, &str)> {
     Some((Stamp { day, clock }, rest))
 }
 
-/// `2025-11-03 ` or `2025-11-03T`
+/// Parses a leading `2025-11-03 ` or `2025-11-03T`, and returns the rest too.
 fn iso_day(text: &str) -> Option<(Day, &str)> {
     let (date, rest) = text.split_at_checked(10)?;
     let rest = rest.strip_prefix([' ', 'T'])?;
     Some((Day::Date(iso_date(date)?), rest))
 }
 
-/// `YYYY-MM-DD` and nothing else: jiff alone would take more forms.
+/// Parses exactly `YYYY-MM-DD`. The shape is checked first, because jiff accepts other forms too.
 pub(crate) fn iso_date(text: &str) -> Option<Date> {
     let digit_or_dash = |(at, byte): (usize, u8)| match at {
         4 | 7 => byte == b'-',
@@ -59,7 +60,7 @@ pub(crate) fn iso_date(text: &str) -> Option<Date> {
     if shape { text.parse().ok() } else { None }
 }
 
-/// `Nov 03 ` or `Nov  3 `
+/// Parses a leading `Nov 03 `, whose day may be padded with a space instead of a zero, and returns the rest too.
 fn day_of_year(text: &str) -> Option<(Day, &str)> {
     let (name, rest) = text.split_once(' ')?;
     let (day, rest) = rest.trim_start_matches(' ').split_once(' ')?;
@@ -67,7 +68,7 @@ fn day_of_year(text: &str) -> Option<(Day, &str)> {
     (1..=31).contains(&day).then_some((Day::OfYear { month, day }, rest))
 }
 
-/// `14:03` or `14:03:11`, also with a fraction of the second and a `Z`, which count for nothing.
+/// Parses a leading `14:03` or `14:03:11` as seconds since midnight. Skips fractional seconds and a trailing `Z`.
 fn clock(text: &str) -> Option<(Shown, &str)> {
     let (hours, rest) = two_digits(text)?;
     let (minutes, rest) = two_digits(rest.strip_prefix(':')?)?;
@@ -86,14 +87,14 @@ fn clock(text: &str) -> Option<(Shown, &str)> {
 
 fn two_digits(text: &str) -> Option<(u32, &str)> {
     let (digits, rest) = text.split_at_checked(2)?;
-    // `parse` alone would also take "+1".
+    // `parse` alone would also accept "+1".
     if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
     Some((digits.parse().ok()?, rest))
 }
 
-/// A date in words, as `ctime` writes it, with or without a clock: `Mon Nov  3 09:00:12 2025`.
+/// Parses a date in the style of `ctime`, with or without a time of day: `Mon Nov  3 09:00:12 2025`.
 pub(crate) fn in_words(text: &str) -> Stamp {
     let (mut month_seen, mut day, mut year, mut shown) = (None, None, None, None);
     for word in text.split_whitespace() {
@@ -106,7 +107,7 @@ pub(crate) fn in_words(text: &str) -> Stamp {
                 day = i8::try_from(number).ok();
             }
         } else {
-            // The weekday comes first, and in some languages it looks like a month.
+            // Keep the last match: the weekday comes first, and in some languages it looks like a month.
             month_seen = month(word).or(month_seen);
         }
     }
@@ -118,12 +119,12 @@ pub(crate) fn in_words(text: &str) -> Stamp {
     }
 }
 
-/// Programs write the month in their user's language: English, German, French, Spanish, Italian,
-/// Portuguese and Dutch are told by three or four letters.
+/// Returns the number (1 to 12) of a month name. IRC clients write it in the user's language, so English, German,
+/// French, Spanish, Italian, Portuguese and Dutch names are recognised by their first three or four letters.
 fn month(name: &str) -> Option<i8> {
     let name = name.trim_end_matches('.').to_lowercase();
     let begins = |beginnings: &[&str]| beginnings.iter().any(|beginning| name.starts_with(beginning));
-    // Else every word would do.
+    // Reject long words that merely start like a month.
     if name.chars().count() > 9 {
         return None;
     }
@@ -193,7 +194,7 @@ mod tests {
             ("Thu Feb 29 09:00:01 2024", date("2024-02-29"), Some(32_401)),
             ("Tue Mar  5 2024", date("2024-03-05"), None),
             ("Di Mär 05 2024", date("2024-03-05"), None),
-            // Tuesday, in Spanish, is no March.
+            // The Spanish "mar" (Tuesday) must not be read as March.
             ("mar dic 03 2024", date("2024-12-03"), None),
             ("Fri Feb 30 09:00:01 2024", None, None),
             ("", None, None),

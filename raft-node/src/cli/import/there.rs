@@ -1,5 +1,5 @@
-//! The lines of a log that the room has already, by the keys of earlier imports, and whether they
-//! are the lines of this log: another log of the same name has the same keys.
+//! Tracks which lines of a log an earlier import has already written to the room. The lines are found by their
+//! `client_id`. Their content is compared too, because a different log with the same file name has the same ids.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -8,18 +8,18 @@ use quorate_client::wire::Message;
 
 use super::nick::user_name;
 
-/// Who says what, as one of the builds reads a line.
+/// The sender and text parsed from a line. Earlier builds parsed some lines differently, so a line can have several.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Reading<'a> {
     pub(crate) sender: &'a str,
     pub(crate) text: &'a str,
 }
 
-/// Some 50 bytes a line are kept in memory.
+/// The lines of one log that the room already contains. Uses about 50 bytes of memory per line.
 #[derive(Debug, Default)]
 pub(crate) struct There {
     lines: HashMap<u64, Seen>,
-    /// The last one, as it is there: earlier builds took lines that were half written.
+    /// The number and stored message of the last imported line. Earlier builds could import a half-written last line.
     last: Option<(u64, Message)>,
 }
 
@@ -31,21 +31,21 @@ struct Seen {
     trust: Trust,
 }
 
-/// How much a message still says of the line that it was.
+/// How closely a stored message can be expected to match the line that it was imported from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Trust {
     Exact,
-    /// It was read in the wrong encoding.
+    /// The line was decoded with the wrong encoding, so only its ASCII characters are reliable.
     Rough,
-    /// It was edited or redacted since, or read as UTF-8 where it was UTF-16.
+    /// The message cannot be compared: it was edited or redacted, or UTF-16 was decoded as UTF-8.
     Nothing,
 }
 
 impl There {
-    /// Messages are added from the newest back, so that the first is the last line.
+    /// Records that `message` was imported from `line`. Callers add messages from newest to oldest.
     pub(crate) fn add(&mut self, line: u64, message: &Message) {
         let text = message.text.as_deref().unwrap_or_default();
-        // As this build writes the name: earlier ones kept characters that nobody sees.
+        // Normalise the name, because earlier builds kept invisible characters in it.
         let sender = user_name(&message.sender);
         let reading = Reading { sender: &sender, text };
         let changed = message.edited_at.is_some() || message.text.is_none();
@@ -81,8 +81,8 @@ impl There {
         self.lines.get(&line).map(|seen| seen.seq)
     }
 
-    /// Whether what is there under the line's key is the line, in one of its readings. If not, the
-    /// seq of what is there.
+    /// Checks that the message stored for `line`, if any, matches one of `readings`. Returns the message's seq as the
+    /// error if it does not.
     pub(crate) fn compare(&self, line: u64, readings: &[Reading<'_>]) -> Result<(), u64> {
         let Some(seen) = self.lines.get(&line) else {
             return Ok(());
@@ -113,7 +113,7 @@ fn exact(reading: Reading<'_>) -> u64 {
     hasher.finish()
 }
 
-/// Of what every encoding has in common.
+/// Hashes only the visible ASCII characters, which are the same in every encoding.
 fn rough(reading: Reading<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
     for text in [reading.sender, reading.text] {
@@ -124,7 +124,7 @@ fn rough(reading: Reading<'_>) -> u64 {
     hasher.finish()
 }
 
-/// Whether bytes were replaced, or a byte order mark was taken for text.
+/// Returns whether decoding replaced invalid bytes or left a byte order mark in the text.
 fn is_damaged(reading: Reading<'_>) -> bool {
     [reading.sender, reading.text]
         .iter()
@@ -157,7 +157,7 @@ mod tests {
         }
     }
 
-    /// Whether `message`, with another one behind it, is taken for the line that says this.
+    /// Returns whether `message` matches a line with this sender and text, when it is not the last imported line.
     fn is_line(message: &Message, sender: &str, text: &str) -> bool {
         let mut there = There::default();
         there.add(2, &self::message("kim", Some("later")));

@@ -1,4 +1,4 @@
-//! `quorate lock acquire`: prints the token, or says who holds the lock.
+//! `quorate lock acquire`: acquires a lock and prints its fencing token, or reports who holds the lock.
 
 use std::time::Duration;
 
@@ -13,12 +13,13 @@ use crate::cli::output::{Output, visible_name};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate lock acquire deploy                    now or never; prints the token
+  quorate lock acquire deploy                    fails at once if the lock is held; prints the token
   quorate lock acquire deploy --ttl 1m --wait 30
-  quorate lock acquire schema --shared           each who shares it has a token of its own
+  quorate lock acquire schema --shared           each shared holder gets its own token
   quorate lock acquire deploy --owner ci-7 --data '{\"build\": 512}' --output json
 
-The lock is lost when the ttl is over, unless it is renewed. To run a command under a lock, use `quorate lock run`.";
+The lock expires after its ttl (time to live) unless you renew it. To run a command under a lock, use
+`quorate lock run`.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -26,24 +27,24 @@ pub(crate) struct Acquire {
     lock: String,
     #[command(flatten)]
     pub(super) terms: Terms,
-    /// Wait for it so long, first come, first served; 0: not at all
+    /// How long to wait if the lock is held, up to 60m; 0 means do not wait. Waiters are served in order of arrival
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_wait)]
     wait: Duration,
 }
 
-/// On which terms a lock is taken.
+/// The options shared by `lock acquire` and `lock run`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Terms {
-    /// Who holds it, for people; user@host:pid unless given
+    /// Label that shows others who holds the lock [default: user@host:pid]
     #[arg(long, value_name = "OWNER")]
     owner: Option<String>,
-    /// How long it is held unless it is renewed: 100ms to 60m
+    /// Time to live: the lock expires after this time unless it is renewed; 100ms to 60m
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_ttl)]
     pub(super) ttl: Duration,
-    /// What others see beside the owner: any JSON
+    /// Any JSON value to store with the lock; `lock show` displays it
     #[arg(long, value_name = "JSON", value_parser = parse_json)]
     data: Option<Value>,
-    /// Hold it together with others who share it, such as readers; never together with an exclusive holder
+    /// Acquire a shared (read) lock: other shared holders are allowed, an exclusive holder is not
     #[arg(long)]
     shared: bool,
 }
@@ -70,13 +71,13 @@ impl Acquire {
     }
 }
 
-/// A shared lock may have a thousand holders, and an error is one line.
+/// The maximum number of holders named in an error. A shared lock may have a thousand, and an error is one line.
 const HOLDERS_NAMED: usize = 3;
 
-/// A refusal that says who holds the lock, as far as the store can say.
+/// Converts `error` into a failure. If the lock is held, adds its current holders when they can be fetched.
 pub(super) async fn held_by(client: &Client, lock: &str, error: Error) -> Failure {
     if error.code() == Some("lock_lost") {
-        let hint = "what was granted under this key is over: ask anew under another".to_owned();
+        let hint = "the lock acquired with this idempotency key has ended: try again with a new key".to_owned();
         return Failure::from(error).midway(hint);
     }
     if error.code() != Some("lock_held") {
@@ -88,7 +89,7 @@ pub(super) async fn held_by(client: &Client, lock: &str, error: Error) -> Failur
             let mut holders: Vec<String> = seen.holders.iter().take(HOLDERS_NAMED).map(in_words).collect();
             holders.extend(more(seen.holder_count, holders.len()));
             let who = if holders.is_empty() {
-                "by nobody any more".to_owned()
+                "it has become free since".to_owned()
             } else {
                 format!("by {}", holders.join(", "))
             };

@@ -1,4 +1,4 @@
-//! `quorate lock break`.
+//! `quorate lock break`: takes a lock away from its holders.
 
 use quorate_client::Client;
 
@@ -9,14 +9,14 @@ const EXAMPLES: &str = "\
 Example:
   quorate lock break deploy --reason 'ci-7 is gone'
 
-The next waiter gets the lock at once. The old holders notice at their next renewal, and may work until then: only
-writes that are guarded by the token (If-Lock) are refused at once.";
+The next waiter gets the lock immediately. The previous holders find out at their next renewal and may keep working
+until then. Only writes that are guarded by their token (the If-Lock header) are refused immediately.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Break {
     lock: String,
-    /// Why: the holders are told, and `lock show` shows it; up to 256 bytes
+    /// Why the lock is being broken, up to 256 bytes; shown to the holders and by `lock show`
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

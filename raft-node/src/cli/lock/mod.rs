@@ -1,4 +1,4 @@
-//! `quorate lock …`: take, renew, give back and look at locks, and run a command under one.
+//! `quorate lock …`: acquires, renews, releases and inspects locks, and runs a command under a lock.
 
 mod acquire;
 mod force;
@@ -30,43 +30,44 @@ Examples:
   quorate lock break deploy --reason 'ci-7 is gone'
   quorate lock run nightly --ttl 10s -- ./backup --all
 
-A lock is lost when its ttl is over, whatever its holder is doing then. The token grows with every grant: a store
-that refuses writes with an older one is safe from a holder who is late (for Quorate itself: the header If-Lock).";
+A lock expires after its ttl (time to live), even if its holder is still working. Each grant has a higher token than
+the previous one, so a system that refuses writes with an older token is protected from a holder whose lock has
+expired. To guard writes to Quorate itself, send the token in the If-Lock header.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Lock {
-    /// Take a lock, and print its token; 1 if it is held, and who holds it
+    /// Acquire a lock and print its token; if the lock is held, name the holder and exit with 1
     Acquire(acquire::Acquire),
-    /// Have the ttl of a held lock begin anew
+    /// Extend a lock that you hold by restarting its ttl (time to live)
     Renew(renew::Renew),
-    /// Give a lock back
+    /// Release a lock that you hold
     Release(release::Release),
-    /// Take a lock away from all its holders; for admins and services
+    /// Take a lock away from all its holders (admins and services only)
     Break(force::Break),
     /// Show who holds a lock, and who waits for it
     Show(show::Show),
-    /// Show a lock now and after each change, until ctrl-c
+    /// Show a lock's current state and then each change, until ctrl-c
     Watch(show::Watch),
     /// List locks by name
     List(show::List),
     /// Run a command while holding a lock
     Run(run::Run),
-    /// Becomes the command of `run`
+    /// Internal: executes the command of `lock run`
     #[command(hide = true)]
     RunChild(run::RunChild),
-    /// Ends the command of `run` when `run` cannot
+    /// Internal: kills the command of `lock run` if `lock run` itself cannot
     #[command(hide = true)]
     RunWatchdog(run::RunWatchdog),
 }
 
-/// `--token` stands for two things, and a line names one of them.
+/// Help for `renew` and `release`, where `--token` means the lock's token instead of the session's.
 const TOKEN_HELP: &str = "\
-Here --token is the lock's: the number that acquire printed. A session's token comes from QUORATE_TOKEN.";
+Here --token is the lock token: the number that `lock acquire` printed. To authenticate, set QUORATE_TOKEN.";
 
 impl Lock {
-    /// Of `renew` and `release` the flag `--token` names the lock's token, and the session's is left to the
-    /// environment; which of the two was on the line shows in that only the lock's is a number.
+    /// Extracts the lock's token from the global `--token` flag, for `renew` and `release`. Only a lock's token is a
+    /// number. If one is found, `session` is reset to the session token from the environment.
     pub(crate) fn take_token(&self, session: &mut Option<String>) -> Option<u64> {
         if !matches!(self, Lock::Renew(_) | Lock::Release(_)) {
             return None;
@@ -76,7 +77,7 @@ impl Lock {
         Some(token)
     }
 
-    /// `token`: what [`Lock::take_token`] has found.
+    /// Runs the subcommand. `token` is the result of [`Lock::take_token`].
     pub(crate) async fn run(
         self,
         client: Client,
@@ -93,7 +94,7 @@ impl Lock {
             Lock::Watch(watch) => watch.run(&client, output).await,
             Lock::List(list) => list.run(&client, output).await,
             Lock::Run(_) if keyed => Err(Failure::Usage(
-                "run makes its own keys: leave --idempotency-key out".into(),
+                "lock run generates its own idempotency keys: omit --idempotency-key".into(),
             )),
             Lock::Run(run) => run.run(&client).await,
             Lock::RunChild(child) => child.run(),
@@ -103,10 +104,10 @@ impl Lock {
 }
 
 fn token_of(token: Option<u64>) -> Result<u64, Failure> {
-    token.ok_or_else(|| Failure::Usage("--token N is needed: the number that acquire printed".into()))
+    token.ok_or_else(|| Failure::Usage("--token N is required: the number that `lock acquire` printed".into()))
 }
 
-/// A ttl as the contract takes it.
+/// Parses a ttl, and checks that it is within the limits of the API.
 pub(super) fn parse_ttl(text: &str) -> Result<Duration, String> {
     let range = Duration::from_millis(LOCK_TTL_MS_MIN)..=Duration::from_millis(LOCK_TTL_MS_MAX);
     parse_time(text)
@@ -115,7 +116,7 @@ pub(super) fn parse_ttl(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "expected a time from 100ms to 60m, such as 10, 2.5 or 500ms".to_owned())
 }
 
-/// How long to wait: 0 is not at all.
+/// Parses the value of `--wait`, where 0 means not to wait.
 fn parse_wait(text: &str) -> Result<Duration, String> {
     if text == "0" {
         return Ok(Duration::ZERO);
@@ -128,7 +129,7 @@ fn parse_wait(text: &str) -> Result<Duration, String> {
 
 pub(super) fn parse_json(text: &str) -> Result<Value, String> {
     match serde_json::from_str(text) {
-        Ok(Value::Null) => Err("null is no value".to_owned()),
+        Ok(Value::Null) => Err("expected a JSON value other than null".to_owned()),
         Ok(value) => Ok(value),
         Err(error) => Err(format!("expected JSON: {error}")),
     }
@@ -138,7 +139,7 @@ pub(super) fn ms(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-/// user@host:pid, which tells people where to look for a holder.
+/// Returns `user@host:pid`, which helps an operator to find the process that holds a lock.
 pub(super) fn default_owner() -> String {
     let user = std::env::var("USER").unwrap_or_else(|_| nix::unistd::getuid().to_string());
     let host = nix::sys::utsname::uname()
@@ -147,7 +148,7 @@ pub(super) fn default_owner() -> String {
         .unwrap_or_else(|| "unknown".to_owned());
     let mut owner = format!("{user}@{host}:{}", std::process::id());
     owner.retain(|c| !c.is_control());
-    // The end, with the process, says more than the beginning.
+    // If the text is too long, keep its end, which has the process id.
     let from = owner.ceil_char_boundary(owner.len().saturating_sub(LOCK_OWNER_BYTES_MAX));
     owner.split_off(from)
 }

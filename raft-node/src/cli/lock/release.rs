@@ -1,4 +1,4 @@
-//! `quorate lock release`.
+//! `quorate lock release`: releases a held lock.
 
 use quorate_client::Client;
 

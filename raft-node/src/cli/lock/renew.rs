@@ -1,4 +1,4 @@
-//! `quorate lock renew`.
+//! `quorate lock renew`: restarts the ttl of a held lock.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::cli::output::Output;
 #[command(override_usage = "quorate lock renew [OPTIONS] --token <N> <LOCK>", after_help = TOKEN_HELP)]
 pub(crate) struct Renew {
     lock: String,
-    /// From now on [default: the one that it was taken with]
+    /// New time to live, counted from now; 100ms to 60m [default: the ttl that the lock was acquired with]
     #[arg(long, value_name = "TIME", value_parser = parse_ttl)]
     ttl: Option<Duration>,
 }

@@ -55,7 +55,7 @@ fn rows(lock: &LockStatus) -> Vec<Vec<String>> {
     rows
 }
 
-/// For those of a list who are not shown.
+/// Returns "and N more" for the items of a list that are not shown, or `None` if all are shown.
 pub(super) fn more(all: u64, shown: usize) -> Option<String> {
     let hidden = all.saturating_sub(shown as u64);
     (hidden > 0).then(|| format!("and {hidden} more"))
@@ -65,8 +65,8 @@ pub(super) fn more(all: u64, shown: usize) -> Option<String> {
 #[command(after_help = "Example:
   quorate lock watch deploy
 
-Prints a line when the holders or the number of waiters change; states that pass quickly may be left out.
-Goes on when nodes fail.")]
+Prints a line whenever the holders or the number of waiters change. Short-lived states may be skipped.
+Keeps running when nodes fail.")]
 pub(crate) struct Watch {
     lock: String,
 }
@@ -88,7 +88,7 @@ impl Watch {
     }
 }
 
-/// What a renewal or a reconnection leaves as it is.
+/// Returns the values whose change is worth printing. A renewal or a reconnection does not affect them.
 fn gist(lock: &LockStatus) -> [u64; 3] {
     [lock.last_token, lock.holder_count, lock.waiters]
 }
@@ -102,7 +102,7 @@ fn line(lock: &LockStatus) -> String {
     visible_name(&format!("rev {}: {state}; waiting: {}", lock.rev, lock.waiters))
 }
 
-/// The first holder, and how many others there are.
+/// Formats the first holder and the number of other holders.
 fn holders(lock: &LockStatus) -> String {
     let first = lock.holders.first().map(|holder| holder.owner.clone());
     let words: Vec<String> = first.into_iter().chain(more(lock.holder_count, 1)).collect();
@@ -111,7 +111,7 @@ fn holders(lock: &LockStatus) -> String {
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct List {
-    /// At most so many [default: all]
+    /// Maximum number of locks to list [default: all]
     #[arg(long)]
     limit: Option<u32>,
 }

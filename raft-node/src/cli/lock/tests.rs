@@ -1,4 +1,4 @@
-//! The lock commands against a store whose answers are written by hand.
+//! Tests the lock commands against a fake store with hand-written responses.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::cli::output::{Format, Output};
 use crate::cli::testing::{self, Answer, refusal};
 use crate::cli::{Cli, Command};
 
-/// Runs a line, and answers what was asked.
+/// Runs a command line, and returns its result and the requests that it sent.
 async fn run(line: &str, answer: fn(&str, &str) -> Answer) -> (Result<(), Failure>, Vec<String>) {
     let asked = Arc::new(Mutex::new(Vec::new()));
     let log = asked.clone();
@@ -29,7 +29,7 @@ async fn run(line: &str, answer: fn(&str, &str) -> Answer) -> (Result<(), Failur
         panic!("not a lock command: {line}");
     };
     let token = lock.take_token(&mut cli.global.token);
-    assert_eq!(cli.global.token, None, "the lock's token is not shown as a session's");
+    assert_eq!(cli.global.token, None, "the lock token must not be sent as a session token");
     let client = cli.global.client(Duration::from_secs(5)).expect("good flags");
     let ended = lock.run(client, token, false, &Output::new(Format::Json)).await;
     let asked = asked.lock().expect("no test panics while holding it").clone();
@@ -53,7 +53,7 @@ async fn each_command_asks_what_its_line_says() {
     assert_eq!(asked, [r#"POST /v1/locks/deploy/renew {"token":7,"ttl_ms":5000}"#]);
 
     let (ended, asked) = run("lock release deploy --token 7", |_, _| Some((204, Value::Null))).await;
-    ended.expect("it is given back");
+    ended.expect("the lock is released");
     assert_eq!(asked, ["DELETE /v1/locks/deploy?token=7"]);
 
     let (ended, asked) = run("lock list --limit 1", |_, _| Some((200, json!({"locks": []})))).await;
@@ -108,7 +108,7 @@ async fn a_grant_that_is_over_is_none_also_under_the_callers_key() {
         panic!("{ended:?}");
     };
     assert!(matches!(*failure, Failure::Client(ref error) if error.code() == Some("lock_lost")));
-    assert!(hint.contains("is over"), "{hint}");
+    assert!(hint.contains("has ended"), "{hint}");
     assert_eq!(asked[1..], [r#"POST /v1/locks/deploy/renew {"token":7}"#]);
 }
 
@@ -149,5 +149,5 @@ fn the_owner_is_found_by_people() {
     let owner = default_owner();
     assert!(owner.ends_with(&format!(":{}", std::process::id())), "{owner}");
     assert!(owner.contains('@'));
-    quorate_state_machine::fields::lock_owner(&owner).expect("an owner as the contract has it");
+    quorate_state_machine::fields::lock_owner(&owner).expect("a valid owner");
 }

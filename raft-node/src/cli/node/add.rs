@@ -1,4 +1,4 @@
-//! `quorate node add ID`: one node more.
+//! `quorate node add ID`: adds a node to the cluster.
 
 use std::time::Duration;
 
@@ -10,21 +10,23 @@ use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
 const EXAMPLES: &str = "\
-Start the new node with --join and the URL of a node of the cluster, then add it:
+Start the new node with --join and the URL of an existing node, then add it:
   quorate serve --id 4 --data-dir data/node-4 --client-addr 127.0.0.1:7104 \\
     --peer-addr 127.0.0.1:7204 --join http://127.0.0.1:7101
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204
 
-It receives what the others have, and votes when it has caught up. The command waits for that, at
-most 10 minutes (--timeout), also while the leader changes. Interrupted, or out of time, it ends
-with 3 and leaves the change to the cluster; the same command waits for it again.
+The new node copies the cluster's data, and becomes a voter once it has caught up. The command waits
+for that for up to 10 minutes (--timeout), even across leader changes. If it is interrupted or times
+out, it exits with 3 and the cluster continues the change. Repeat the command to resume waiting.
+
+To start the change and check on it later:
   quorate node add 4 --client-url http://127.0.0.1:7104 --peer-addr 127.0.0.1:7204 --no-wait
   quorate status";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Add {
-    /// Its id, which no node of this cluster has ever had
+    /// Id of the new node; it must never have been used in this cluster
     #[arg(value_parser = parse_id)]
     id: u64,
     #[command(flatten)]

@@ -1,8 +1,8 @@
-//! A change of the membership, as people read it.
+//! Formats a membership change for display.
 
 use quorate_client::wire::{Change, ChangeKind, ChangeStep};
 
-/// `add node 4: catching up (applied 3 of 9 entries)`
+/// Returns a text such as `add node 4: catching up (applied 3 of 9 entries)`.
 pub(crate) fn in_words(change: &Change) -> String {
     let what = match (change.kind, change.replaces) {
         (ChangeKind::Add, _) => format!("add node {}", change.node),

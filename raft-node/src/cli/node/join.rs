@@ -1,8 +1,7 @@
-//! What adding and replacing have in common: the new node, and the wait until it votes.
+//! The code shared by `node add` and `node replace`: the new node's flags, and waiting until it is a voter.
 //!
-//! The leader carries a change out, and only it knows how far it is. When it goes, the next one may
-//! know nothing of it; then the change is asked for again, which for one that is under way or done
-//! asks for nothing new.
+//! The leader carries out the change, and only the leader knows its progress. A new leader may not know about the
+//! change, so the request is then sent again. Repeating a change that is in progress or done has no effect.
 
 use std::time::{Duration, Instant};
 
@@ -15,26 +14,25 @@ use super::progress::Progress;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-/// A node that joins may have to be sent a whole snapshot.
+/// The default time to wait. It is long, because the new node may need a whole snapshot.
 const TIMEOUT: Duration = Duration::from_secs(600);
-/// One look at the cluster, failover and retries included: after so long the wait says that nobody
-/// answers, and goes on.
+/// The time-out of one request to the cluster, including failover and retries. Waiting continues after it expires.
 const LOOK: Duration = Duration::from_secs(10);
-/// What one node is given for its part of it.
+/// The time-out of one attempt at one node.
 const ATTEMPT: Duration = Duration::from_secs(5);
-/// Between two looks.
+/// The delay between two polls.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Where the new node is, and whether to wait for it.
+/// The addresses of the new node, and whether to wait for it.
 #[derive(Debug, clap::Args)]
 pub(super) struct Join {
-    /// Where clients reach the new node: http://HOST:PORT
+    /// URL at which clients reach the new node: http://HOST:PORT
     #[arg(long, value_name = "URL", value_parser = client_url)]
     client_url: String,
-    /// Where the other nodes reach it: HOST:PORT
+    /// Address at which the other nodes reach the new node
     #[arg(long, value_name = "HOST:PORT", value_parser = peer_addr)]
     peer_addr: String,
-    /// Return when the leader has begun, and do not wait until the node votes
+    /// Exit as soon as the change has started, without waiting for the new node to become a voter
     #[arg(long)]
     no_wait: bool,
 }
@@ -48,8 +46,8 @@ fn peer_addr(text: &str) -> Result<String, String> {
 }
 
 impl Join {
-    /// Returns when the node votes (and the replaced one is gone), or with `--no-wait` when the
-    /// change has begun.
+    /// Adds the node, and waits until it is a voter and any replaced node is removed. With `--no-wait`, returns as soon
+    /// as the change has started.
     pub(super) async fn run(
         self,
         id: u64,
@@ -85,23 +83,23 @@ impl Join {
     }
 }
 
-/// Asks for the node, and looks until it votes.
+/// Requests the change, and polls until the node is a voter.
 pub(super) async fn wait(
     client: &Client,
     node: &NewNode,
     deadline: Instant,
     progress: &mut Progress,
 ) -> Result<Change, Failure> {
-    // The change as the cluster shows it.
+    // The change as reported by the last poll. If it is `None`, the request is sent again.
     let mut shown = None;
-    // A leader has begun it, or may have.
+    // Whether a leader has started the change, or may have.
     let mut may_go_on = false;
     loop {
         let heard = match shown.take() {
             Some(change) => Ok(change),
             None => in_time(client, deadline).add_node(node).await,
         };
-        // How it ends if there is no time left to look again.
+        // `late` is the failure to return if there is no time left for another poll.
         let (begun, late) = match heard {
             Ok(change) => {
                 let words = in_words(&change);
@@ -138,14 +136,14 @@ pub(super) async fn wait(
     }
 }
 
-/// The client, which gives up before the wait does.
+/// Returns a client whose requests time out no later than `deadline`.
 fn in_time(client: &Client, deadline: Instant) -> Client {
     let left = deadline.saturating_duration_since(Instant::now());
     client.with_times(left.min(LOOK), ATTEMPT)
 }
 
-/// Earlier tries may be shown as well: what is under way goes before what is done, and that before
-/// what failed.
+/// Finds the change that adds `node`. Earlier attempts may be listed too, so a change in progress is preferred to a
+/// finished one, and a finished one to a failed one.
 fn find(changes: Vec<Change>, node: &NewNode) -> Option<Change> {
     changes
         .into_iter()
@@ -161,7 +159,8 @@ fn find(changes: Vec<Change>, node: &NewNode) -> Option<Change> {
 
 fn goes_on(node: &NewNode) -> String {
     format!(
-        "what has begun goes on without this command: quorate status shows it, and the same command waits for node {} again",
+        "a change that has started continues in the cluster: see `quorate status`, or repeat this command to wait for \
+         node {} again",
         node.id
     )
 }

@@ -1,4 +1,4 @@
-//! `quorate node list`: the nodes as the first one that answers sees them.
+//! `quorate node list`: lists the nodes, as reported by the first node that responds.
 
 use quorate_client::Client;
 use quorate_client::wire::ClusterNode;
@@ -12,7 +12,7 @@ pub(super) async fn run(client: &Client, output: &Output) -> Result<(), Failure>
     table(&serde_json::json!({ "nodes": nodes }), &nodes, output)
 }
 
-/// The nodes for people, `document` for programs.
+/// Prints `nodes` as a table, or `document` with `--output json`.
 pub(crate) fn table<T: Serialize>(document: &T, nodes: &[ClusterNode], output: &Output) -> Result<(), Failure> {
     let header = [
         "id",

@@ -1,4 +1,4 @@
-//! `quorate node …`: which nodes the cluster is made of, and who leads. One subcommand a file.
+//! `quorate node …`: manages the cluster's membership and leadership, with one file per subcommand.
 
 mod add;
 mod change;
@@ -30,27 +30,27 @@ Examples:
   quorate node transfer --to 2
   quorate node snapshot
 
-An id that was removed is never used again. Each command may be repeated: it asks for the same.";
+The id of a removed node can never be used again. All node commands are safe to repeat.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Node {
-    /// List the nodes: role, state, how far each is
+    /// List the nodes with their role, state and replication progress
     List,
-    /// Add a node, and wait until it votes
+    /// Add a node, and wait until it has caught up and is a voter
     Add(add::Add),
-    /// Put a new node in the place of an old one, which may be dead, and wait until it votes
+    /// Replace a node, which may be down, with a new one, and wait until the new node is a voter
     Replace(replace::Replace),
-    /// Remove a node
+    /// Remove a node from the cluster
     Remove(remove::Remove),
-    /// Hand leadership over
+    /// Transfer leadership to another node
     Transfer(transfer::Transfer),
-    /// Have nodes begin a snapshot, and forget the log that it covers
+    /// Make nodes take a snapshot of their state and delete the log entries that it covers
     Snapshot(snapshot::Snapshot),
 }
 
 impl Node {
-    /// `timeout` is what the line says; adding waits longer than the others where it says nothing.
+    /// Runs the subcommand. `timeout` is the value of `--timeout`; `add` and `replace` have their own, longer default.
     pub(crate) async fn run(self, client: Client, timeout: Option<Duration>, output: &Output) -> Result<(), Failure> {
         match self {
             Node::List => list::run(&client, output).await,
@@ -63,12 +63,11 @@ impl Node {
     }
 }
 
-/// Parses a node's id.
 fn parse_id(text: &str) -> Result<u64, String> {
     let plain = text.bytes().all(|byte| byte.is_ascii_digit());
     match text.parse() {
         Ok(id) if plain && (1..=quorate_api::address::NODE_ID_MAX).contains(&id) => Ok(id),
-        _ => Err("expected a node's id: 1, 2, 3 …".to_owned()),
+        _ => Err("expected a node id, such as 1, 2 or 3".to_owned()),
     }
 }
 

@@ -1,5 +1,5 @@
-//! How far a change of the membership is: a line that changes on a terminal, otherwise a line every
-//! few seconds at most. On standard error, and only for people: programs read errors there.
+//! Shows the progress of a membership change on standard error: a spinner on a terminal, otherwise at most one line
+//! every few seconds. Shows nothing with `--output json`, because programs parse standard error for errors.
 
 use std::io::{IsTerminal, Write};
 use std::time::{Duration, Instant};
@@ -8,9 +8,9 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::cli::output::{Format, visible};
 
-/// Between two lines where there is no terminal.
+/// The minimum time between two progress lines when standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(3);
-/// Between two pictures of what turns on a terminal.
+/// The time between two frames of the spinner.
 const TURN: Duration = Duration::from_millis(100);
 
 pub(super) enum Progress {

@@ -1,4 +1,4 @@
-//! `quorate node remove ID`: one node less.
+//! `quorate node remove ID`: removes a node from the cluster.
 
 use quorate_client::Client;
 
@@ -10,8 +10,8 @@ const EXAMPLES: &str = "\
 Example:
   quorate node remove 4
 
-Returns when the removal is committed; then stop the node. Its id is never used again. A removal
-that would leave the cluster without a quorum is refused.";
+The command exits once the removal is committed. Stop the node afterwards. Its id can never be used
+again. A removal that would leave the cluster without a quorum (a working majority) is refused.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]

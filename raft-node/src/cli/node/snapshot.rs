@@ -1,4 +1,4 @@
-//! `quorate node snapshot`: each node keeps its state in one piece, and forgets the log before it.
+//! `quorate node snapshot`: makes nodes take a snapshot and delete the log entries that it covers.
 
 use futures::future::join_all;
 use quorate_client::{Client, Error};
@@ -11,24 +11,24 @@ use crate::cli::output::Output;
 const EXAMPLES: &str = "\
 Examples:
   quorate node snapshot        on every node
-  quorate node snapshot 2 3    on these
+  quorate node snapshot 2 3    on nodes 2 and 3
 
-Returns when the nodes have begun. They go on serving meanwhile.";
+The command exits as soon as the snapshots have started. The nodes keep serving requests meanwhile.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Snapshot {
-    /// Which nodes [default: all]
+    /// Ids of the nodes that should take a snapshot [default: all]
     #[arg(value_name = "ID", value_parser = parse_id)]
     ids: Vec<u64>,
 }
 
-/// What one node said.
+/// The result of the request to one node.
 #[derive(Debug, Serialize)]
 struct Said {
     node: u64,
     begun: bool,
-    /// Why not.
+    /// The reason why the snapshot did not start.
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<String>,
 }
@@ -68,7 +68,8 @@ impl Snapshot {
     }
 }
 
-/// Asks the node where the client knows it, and else looks for it behind what may be a load balancer.
+/// Requests a snapshot from one node. If the client cannot reach that node directly, it first searches for the node
+/// through the endpoints, which may be a load balancer.
 async fn begin(client: &Client, id: u64) -> Result<(), Error> {
     match client.snapshot(id).await {
         Err(Error::Unavailable { problem: None, .. } | Error::Invalid(_)) => {

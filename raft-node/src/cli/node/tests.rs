@@ -1,4 +1,4 @@
-//! The node commands against a cluster whose answers are written by hand.
+//! Tests the node commands against a fake cluster with hand-written responses.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,16 +16,16 @@ use crate::cli::output::{Format, Output};
 use crate::cli::testing::{self, Answer, refusal};
 use crate::cli::{Cli, Command};
 
-/// What was asked, and what the next questions are answered; the last answer of each kind stays.
+/// The requests received so far, and the queued responses. The last response of each queue is repeated.
 #[derive(Default)]
 struct Script {
     asked: Vec<String>,
     posts: VecDeque<Answer>,
-    /// The `changes` of `/v1/cluster`.
+    /// The successive values of `changes` in responses to `GET /v1/cluster`.
     shown: VecDeque<Value>,
 }
 
-/// A leader that answers by its script.
+/// A fake leader that responds according to its script.
 struct Leader {
     url: String,
     script: Arc<Mutex<Script>>,
@@ -54,7 +54,7 @@ impl Leader {
         Self { url, script }
     }
 
-    /// Waits for node 4, which takes the place of node 1.
+    /// Requests that node 4 replaces node 1, and waits for the change.
     async fn wait(&self, within: Duration) -> Result<Change, Failure> {
         let node = NewNode {
             id: 4,
@@ -71,7 +71,7 @@ impl Leader {
         script.asked.clone()
     }
 
-    /// Runs a line, with the endpoint behind it.
+    /// Runs a command line with this leader as its endpoint.
     async fn run(&self, line: &str) -> Result<(), Failure> {
         run_at(&self.url, line).await
     }
@@ -96,7 +96,7 @@ fn next<T: Clone>(answers: &mut VecDeque<T>) -> Option<T> {
     }
 }
 
-/// Two nodes that cannot be reached at their own URLs.
+/// Returns the status of a cluster of two nodes whose advertised URLs are unreachable.
 fn cluster(changes: Value) -> Value {
     static URLS: LazyLock<[String; 2]> = LazyLock::new(|| [testing::dead_url(), testing::dead_url()]);
     let node = |id: u64, url: &str| {
@@ -179,7 +179,7 @@ async fn out_of_time_it_says_whether_the_change_may_go_on() {
         "{failure:?}"
     );
 
-    // A leader that broke off may have begun.
+    // A leader that closed the connection may have started the change.
     let leader = Leader::start(vec![None, Some(refusal(503, "no_leader"))], Vec::new()).await;
     let failure = leader.wait(short).await.expect_err("not in time");
     assert!(unsettled(&failure), "{failure:?}");
@@ -190,7 +190,7 @@ async fn out_of_time_it_says_whether_the_change_may_go_on() {
     assert!(begun.elapsed() < short * 2, "{:?}", begun.elapsed());
     assert!(
         matches!(&failure, Failure::Client(error) if error.to_string().contains("no_leader")),
-        "nothing was begun: {failure:?}"
+        "no change was started: {failure:?}"
     );
 }
 
@@ -228,7 +228,7 @@ async fn each_command_asks_for_what_its_line_says() {
 
 #[tokio::test]
 async fn a_snapshot_is_asked_of_each_node_itself() {
-    // Node 1 is reached where it was before, whatever it says of itself; node 2 is dead.
+    // Node 1 is reached at the endpoint that already worked, not at its advertised URL. Node 2 is down.
     let leader = Leader::start(vec![Some((202, json!({})))], Vec::new()).await;
     leader.run("node snapshot 1").await.expect("node 1 begins");
     assert_eq!(leader.asked(), ["GET /v1/cluster ", "POST /v1/cluster/snapshot "]);
@@ -238,7 +238,7 @@ async fn a_snapshot_is_asked_of_each_node_itself() {
         "{failure:?}"
     );
     let posts = leader.asked().iter().filter(|asked| asked.starts_with("POST")).count();
-    assert_eq!(posts, 2, "the other has begun");
+    assert_eq!(posts, 2, "node 1 started a snapshot both times");
     let failure = leader.run("node snapshot 1 9").await.expect_err("no such node");
     assert!(matches!(&failure, Failure::No(404, ..)), "{failure:?}");
 }

@@ -1,4 +1,4 @@
-//! `quorate node transfer`: another leader.
+//! `quorate node transfer`: transfers leadership to another node.
 
 use quorate_client::Client;
 use quorate_client::wire::NewLeader;
@@ -9,15 +9,15 @@ use crate::cli::output::Output;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate node transfer          to the voter whose log is furthest
+  quorate node transfer          to the most up-to-date voter
   quorate node transfer --to 2   to node 2
 
-Before the leader's machine is serviced, for example. Returns when another node leads.";
+Use this before maintenance on the leader's machine, for example. The command exits once another node is the leader.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Transfer {
-    /// The voter that shall lead [default: the one whose log is furthest]
+    /// Id of the voter that should become the leader [default: the most up-to-date voter]
     #[arg(long, value_name = "ID", value_parser = parse_id)]
     to: Option<u64>,
 }

@@ -1,5 +1,5 @@
-//! `quorate serve --check`: what a start would find, without binding an address or changing a file. The settings
-//! themselves were checked before, by the same code as for a start.
+//! `quorate serve --check`: finds the problems that starting the node would run into, without binding an address or
+//! changing a file. The settings have already been validated by the code that a real start uses.
 
 mod addresses;
 mod certificates;
@@ -12,13 +12,13 @@ use serde::Serialize;
 use crate::cli::exit::Failure;
 use crate::cli::output::{Output, visible};
 
-/// Each text names the setting, what is wrong, and what to do.
+/// The results of the check. Each text names the setting, the problem, and how to fix it.
 #[derive(Debug, Default, Serialize)]
 struct Findings {
-    /// The node would not start, or others would refuse it.
+    /// Problems that would keep the node from starting, or make clients or peers refuse it.
     errors: Vec<String>,
     warnings: Vec<String>,
-    /// A process holds the data directory, and so probably the ports.
+    /// Whether a process has locked the data directory. That process probably holds the ports too.
     running: bool,
 }
 
@@ -31,7 +31,7 @@ impl Findings {
         self.warnings.push(redact(text.as_ref()).into_owned());
     }
 
-    /// The value, or none after its error was noted.
+    /// Returns the value of `result`, or records its error under `setting` and returns `None`.
     fn note<T>(&mut self, setting: &str, result: Result<T, String>) -> Option<T> {
         result.map_err(|why| self.error(format!("{setting}: {why}"))).ok()
     }
@@ -59,7 +59,7 @@ pub(super) fn run(config: &Config, advice: Vec<String>, output: &Output) -> Resu
         });
         errors.chain(warnings).chain(verdict).collect::<Vec<_>>().join("\n")
     });
-    // The verdict goes first: a reader that has left, such as `head`, must not turn it into a 0.
+    // Errors take priority over a failure to print, so that a closed pipe (`| head`) cannot cause exit code 0.
     match findings.errors.len() {
         0 => printed,
         count => Err(Failure::No(

@@ -1,4 +1,4 @@
-//! Replaces a file so that its readers see the old text or the new, and never a part.
+//! Replaces files atomically, so that readers see either the old or the new content.
 
 use std::fs::{self, Permissions};
 use std::io::{self, Write};
@@ -7,33 +7,33 @@ use std::path::Path;
 
 use anyhow::Context;
 
-/// None if there is no such file.
+/// Reads a regular file. Returns `None` if it does not exist.
 pub(super) fn read(path: &Path) -> io::Result<Option<Vec<u8>>> {
     match fs::metadata(path) {
         Ok(found) if found.is_file() => fs::read(path).map(Some),
-        // A rename would replace a device or a pipe.
+        // Refuse a device or a pipe, because the later rename would replace it.
         Ok(_) => Err(io::Error::other("it is not a regular file")),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(error),
     }
 }
 
-/// Says whether the file has changed.
+/// Writes `text` to `path` unless the file already has that content. Returns whether the file changed.
 pub(super) fn replace(path: &Path, text: &str) -> anyhow::Result<bool> {
     let write = || {
         if read(path)?.is_some_and(|present| present == text.as_bytes()) {
             return Ok(false);
         }
-        // A link stays a link.
+        // Resolve symlinks, so that the target is replaced and the link is kept.
         let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
-        // Neither HAProxy nor a pattern such as *.json takes this name. The readers are usually other users.
+        // HAProxy and patterns such as *.json ignore this temporary name. Mode 644 lets other users read the file.
         let mut new = tempfile::Builder::new()
             .prefix(".quorate-")
             .suffix(".tmp")
             .permissions(Permissions::from_mode(0o644))
             .tempfile_in(path.parent().unwrap_or(Path::new("/")))?;
         if let Ok(old) = fs::metadata(&path) {
-            // Only root may give a file away; others may still keep its group.
+            // Only root may set the owner. Other users may still be able to preserve the group.
             let _ = fchown(new.as_file(), Some(old.uid()), Some(old.gid()))
                 .or_else(|_| fchown(new.as_file(), None, Some(old.gid())));
             new.as_file().set_permissions(old.permissions())?;

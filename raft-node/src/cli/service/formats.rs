@@ -1,5 +1,5 @@
-//! Instances as HAProxy and Prometheus read them. An instance chooses its name, address and attributes, so none of
-//! them reaches a file unchecked, whatever the nodes have accepted.
+//! Renders service instances as configuration for HAProxy and Prometheus. Instances choose their own name, address and
+//! attributes, so all of these are validated or escaped here, even though the nodes accepted them.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
@@ -7,20 +7,21 @@ use std::net::{IpAddr, SocketAddr};
 use quorate_client::wire::{Instance, InstanceHealth};
 use serde_json::{Value, json};
 
-/// By it the command knows a file that it may replace.
+/// The first line of a generated HAProxy file. It marks the file as safe to overwrite.
 pub(super) const HAPROXY_HEAD: &str = "# Written by quorate service watch. Changes are overwritten.";
 
-/// An instance whose address is a host and a port, and nothing else.
+/// An instance whose address has been validated as a plain host and port.
 #[derive(Debug)]
 pub(super) struct Target<'a> {
     instance: &'a Instance,
     address: String,
-    /// The host is a name, which may not resolve.
+    /// Whether the host is a DNS name, which may fail to resolve.
     named: bool,
 }
 
 impl<'a> Target<'a> {
-    /// HAProxy gives a meaning to much else: `unix@`, `$VARIABLE`, `:+80`, and 0.0.0.0 for the client's own destination.
+    /// Returns `None` unless the address is a plain host and port. HAProxy gives special meaning to other forms:
+    /// `unix@`, `$VARIABLE`, `:+80`, and 0.0.0.0 (the client's original destination).
     pub(super) fn of(instance: &'a Instance) -> Option<Self> {
         if let Ok(socket) = instance.address.parse::<SocketAddr>() {
             let ip: IpAddr = socket.ip().to_canonical();
@@ -53,13 +54,13 @@ fn is_host_name(host: &str) -> bool {
         plain && (1..=63).contains(&label.len()) && !label.starts_with('-')
     };
     let host = host.strip_suffix('.').unwrap_or(host).to_ascii_lowercase();
-    // Resolvers read `0` and `0x0` as addresses.
+    // Reject a numeric last label, because resolvers read names such as `0` and `0x0` as IP addresses.
     let last = host.rsplit('.').next().unwrap_or_default();
     let is_number = last.starts_with("0x") || last.bytes().all(|byte| byte.is_ascii_digit());
     host.len() <= 253 && host.split('.').all(is_label) && !is_number
 }
 
-/// What the operator says of HAProxy's backend.
+/// The name and extra configuration lines of the HAProxy backend, as given on the command line.
 #[derive(Debug)]
 pub(super) struct Backend {
     name: String,
@@ -70,7 +71,7 @@ impl Backend {
     pub(super) fn new(name: &str, lines: &[String]) -> Result<Self, String> {
         if name.is_empty() || !name.bytes().all(|byte| byte == b'_' || stands_in_name(byte)) {
             return Err(format!(
-                "{name:?} cannot name a backend of HAProxy: give --backend a name of A-Z, a-z, 0-9 and - _ . :"
+                "{name:?} is not a valid HAProxy backend name: set --backend using only A-Z, a-z, 0-9 and - _ . :"
             ));
         }
         Ok(Self {
@@ -88,7 +89,7 @@ impl Backend {
             .iter()
             .filter(|target| target.instance.health != InstanceHealth::Critical)
         {
-            // Without it, one name that does not resolve keeps HAProxy from starting.
+            // Without this option, a single name that does not resolve keeps HAProxy from starting.
             let options = if target.named { " init-addr libc,none" } else { "" };
             let name = server_name(&target.instance.instance);
             text.push_str(&format!("    server {name} {}{options}\n", target.address));
@@ -101,7 +102,8 @@ fn stands_in_name(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || b"-.:".contains(&byte)
 }
 
-/// Other bytes, and `_` itself, become `_` and two hex digits: HAProxy refuses two servers of one name.
+/// Escapes an instance name for HAProxy. Disallowed bytes and `_` become `_` and two hex digits. This keeps distinct
+/// names distinct, because HAProxy refuses duplicate server names.
 fn server_name(instance: &str) -> String {
     let written = |byte: u8| match stands_in_name(byte) {
         true => char::from(byte).to_string(),
@@ -110,8 +112,9 @@ fn server_name(instance: &str) -> String {
     instance.bytes().map(written).collect()
 }
 
-/// For `file_sd_configs`. All labels begin with `__meta_`, so an instance cannot set `job` or `__metrics_path__`; the
-/// operator's relabelling decides what is kept. Critical instances are there too: their metrics matter most.
+/// Renders the targets for Prometheus's `file_sd_configs`. All labels begin with `__meta_`, so an instance cannot set
+/// `job` or `__metrics_path__`; the operator's relabelling rules decide which are kept. Critical instances are
+/// included, because their metrics matter most.
 pub(super) fn prometheus(service: &str, targets: &[Target<'_>]) -> String {
     let group = |target: &Target<'_>| {
         let Instance {

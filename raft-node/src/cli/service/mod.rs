@@ -1,4 +1,4 @@
-//! `quorate service …`: the registry of instances, and files for programs that cannot ask it.
+//! `quorate service …`: manages the service registry, and exports it to files for programs that cannot query it.
 
 mod files;
 mod formats;
@@ -18,34 +18,34 @@ use super::record::abridged;
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate service register orders 10.0.0.5:8080 &      registered for as long as this runs
+  quorate service register orders 10.0.0.5:8080 &      stays registered while this command runs
   quorate service list
   quorate service show orders --healthy
   quorate service watch orders --haproxy /etc/haproxy/conf.d/orders.cfg --reload 'systemctl reload haproxy'
 
-For admins and services. An instance that sends no heartbeat within its ttl is removed.";
+Only admins and services may use the registry. An instance is removed if it sends no heartbeat within its ttl.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Service {
     /// Register an instance and send its heartbeats, until ctrl-c
     Register(register::Register),
-    /// Remove an instance now; if it still sends heartbeats, it comes back
+    /// Remove an instance immediately; it reappears if it is still sending heartbeats
     Deregister { service: String, instance: String },
-    /// List services by name, with the numbers of their instances
+    /// List services by name, with their numbers of instances
     List {
-        /// At most so many [default: all]
+        /// Maximum number of services to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
     /// Show the instances of a service
     Show {
         service: String,
-        /// Leave the critical ones out
+        /// Omit instances whose health is critical
         #[arg(long)]
         healthy: bool,
     },
-    /// Follow a service, and keep files for HAProxy and Prometheus up to date
+    /// Watch a service's instances, and keep files for HAProxy and Prometheus up to date
     Watch(watch::Watch),
 }
 

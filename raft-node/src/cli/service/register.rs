@@ -1,4 +1,4 @@
-//! `quorate service register`: heartbeats for a program that sends none itself.
+//! `quorate service register`: registers an instance and sends heartbeats on behalf of a program that cannot.
 
 use std::time::Duration;
 
@@ -20,31 +20,32 @@ Examples:
   quorate service register orders 10.0.0.5:8080 --instance host-1 --attributes '{\"zone\": \"a\"}'
   quorate service register orders 10.0.0.5:8080 --check 'curl -fs http://10.0.0.5:8080/health'
 
-Sends a heartbeat every third of the ttl, and goes on when nodes fail. On INT, TERM or HUP it removes the instance and
-ends with 0. Without --check, the instance stays registered even if its program is dead.";
+Sends a heartbeat every third of the ttl, and keeps running when nodes fail. On SIGINT, SIGTERM or SIGHUP it removes
+the instance and exits with 0. Without --check, the instance stays registered even if its program has crashed.";
 
-/// A check gets at least this time, however short the ttl is.
+/// The minimum time-out of a health check, however short the ttl is.
 const CHECK_MIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Register {
     service: String,
-    /// Where others reach the instance: host:port
+    /// Address at which clients reach the instance, as host:port
     address: String,
-    /// Its name within the service [default: the address]
+    /// Name of the instance within the service [default: its address]
     #[arg(long, value_name = "NAME")]
     instance: Option<String>,
-    /// It is removed after so long without a heartbeat: 100ms to 60m
+    /// Time to live: the instance is removed after this time without a heartbeat; 100ms to 60m
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_ttl)]
     ttl: Duration,
-    /// passing, warning or critical; critical instances get no traffic
+    /// Health to report: passing, warning or critical. Critical instances get no traffic
     #[arg(long, default_value = "passing", value_parser = |word: &str| InstanceHealth::try_from(word.to_owned()))]
     health: InstanceHealth,
-    /// Run by sh every third of the ttl; unless it ends with 0 in that time (at least 1 s), the instance is critical
+    /// Shell command to run as a health check every third of the ttl. The instance is critical unless the command exits
+    /// with 0 within that time (at least 1 s)
     #[arg(long, value_name = "COMMAND")]
     check: Option<String>,
-    /// A JSON object for others to see
+    /// Custom attributes to publish with the instance, as a JSON object
     #[arg(long, value_name = "JSON", value_parser = parse_attributes)]
     attributes: Option<Attributes>,
 }
@@ -83,11 +84,11 @@ impl Register {
             Ok(Ok(())) => {}
             Ok(Err(error)) => printer.warn(
                 "unavailable",
-                format!("failed to remove the instance, its ttl will: {error}"),
+                format!("failed to remove the instance, which will expire after its ttl: {error}"),
             ),
             Err(_) => printer.warn(
                 "unavailable",
-                "failed to remove the instance in time, its ttl will".to_owned(),
+                "timed out removing the instance, which will expire after its ttl".to_owned(),
             ),
         }
         Ok(())
@@ -97,7 +98,7 @@ impl Register {
         self.instance.as_deref().unwrap_or(&self.address)
     }
 
-    /// Checks the health, and tells of each change and each outage.
+    /// Runs the health check periodically, and reports each change of health and the start of each outage.
     async fn attend(
         &self,
         registration: &Registration,
@@ -108,7 +109,7 @@ impl Register {
         loop {
             if told.replace(health) != Some(health) {
                 let state = json!({ "service": self.service, "instance": self.instance(), "health": health });
-                // A log that nobody reads is no reason to take the instance out of service.
+                // Print without waiting, so that blocked output cannot take the instance out of service.
                 let text = format!("{} of {} is {}", self.instance(), self.service, health.as_str());
                 printer.log(move |output| output.value(&state, || visible_name(&text)));
             }

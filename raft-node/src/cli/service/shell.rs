@@ -1,4 +1,4 @@
-//! A command line of the operator, run by the shell within a time. Nothing from the registry is ever part of it.
+//! Runs an operator's shell command with a time-out. The command never contains data from the registry.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -7,7 +7,8 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::process::{Child, Command};
 
-/// Runs the line, and says why if it did not end with 0. What it prints goes to standard error, unless it is `quiet`.
+/// Runs `line` with `sh`, and returns the reason unless it exits with 0 in time. Its output goes to standard error, or
+/// is discarded if `quiet` is set.
 pub(super) async fn run(line: &str, within: Duration, quiet: bool) -> Result<(), String> {
     let printed = || if quiet { Stdio::null() } else { std::io::stderr().into() };
     let mut command = Command::new("sh");
@@ -18,16 +19,17 @@ pub(super) async fn run(line: &str, within: Duration, quiet: bool) -> Result<(),
         Ok(Ok(status)) if status.success() => Ok(()),
         Ok(Ok(status)) => Err(status.to_string()),
         Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => Err(format!("it did not end within {} ms", within.as_millis())),
+        Err(_) => Err(format!("it did not finish within {} ms", within.as_millis())),
     }
 }
 
-/// Kills the command's group if the shell still runs. What a finished command has left, such as a daemon, stays.
+/// A guard that kills the command's process group if the shell is still running. Processes that a finished command left
+/// behind, such as a daemon, keep running.
 struct Running(Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        // There is an id only until the shell is waited for, and so long it is nobody else's.
+        // `id` is `Some` only until the shell is reaped, so the id cannot belong to another process.
         if let Some(id) = self.0.id() {
             let _ = killpg(Pid::from_raw(id.cast_signed()), Signal::SIGKILL);
         }

@@ -1,4 +1,4 @@
-//! `quorate service watch`: follows a service, and writes what `formats` makes of it.
+//! `quorate service watch`: watches a service, and writes its instances to files for HAProxy and Prometheus.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -20,17 +20,17 @@ Examples:
   quorate service watch orders --prometheus /etc/prometheus/orders.json
   quorate service watch orders --haproxy /etc/haproxy/conf.d/orders.cfg --reload 'systemctl reload haproxy'
 
---haproxy writes one backend with the healthy instances. Load it beside your own configuration, which says
-`default_backend orders`:  haproxy -f haproxy.cfg -f conf.d
+--haproxy writes one backend with the healthy instances. Refer to it in your own configuration, for example with
+`default_backend orders`, and load both:  haproxy -f haproxy.cfg -f conf.d
 --prometheus writes all instances for file_sd_configs, with the labels __meta_quorate_service, _instance, _health and
-_attribute_NAME. Prometheus notices a new file by itself.
+_attribute_NAME. Prometheus reloads the file automatically.
 
-A file is replaced in one step, and only if it changes. While no node answers, the files stay as they are. An instance
-whose address is not a plain host and port is left out, with a warning.";
+Files are replaced atomically, and only when their content changes. While no node is reachable, they are left
+unchanged. An instance whose address is not a plain host and port is skipped with a warning.";
 
-/// Between two rounds. Many instances that start at once then cause few reloads.
+/// The minimum time between updates of the HAProxy file, so that many instances starting at once cause few reloads.
 const ROUND_MIN: Duration = Duration::from_secs(1);
-/// Before a write or a reload that has failed is tried again.
+/// The delay before a failed write or reload is retried.
 const AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// A reload that takes longer is killed, and counts as failed.
 const RELOAD_WITHIN: Duration = Duration::from_secs(60);
@@ -39,22 +39,23 @@ const RELOAD_WITHIN: Duration = Duration::from_secs(60);
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Watch {
     service: String,
-    /// Keep a backend of HAProxy in this file
+    /// Write an HAProxy backend with the healthy instances to this file, and keep it up to date
     #[arg(long, value_name = "FILE")]
     haproxy: Option<PathBuf>,
-    /// The backend's name [default: the service's]
+    /// Name of the HAProxy backend [default: the service's name]
     #[arg(long, value_name = "NAME", requires = "haproxy")]
     backend: Option<String>,
-    /// A line of your own in the backend, such as 'default-server check'; give it again for more
+    /// Extra line for the HAProxy backend, such as 'default-server check'; may be repeated
     #[arg(long, value_name = "LINE", requires = "haproxy")]
     backend_line: Vec<String>,
-    /// Run by sh at the start and when the HAProxy file has changed; repeated until it ends with 0
+    /// Shell command that reloads HAProxy. It runs at the start and after each change of the file, and is retried until
+    /// it exits with 0
     #[arg(long, value_name = "COMMAND", requires = "haproxy")]
     reload: Option<String>,
-    /// Keep targets of Prometheus in this file, whose name ends with .json
+    /// Write Prometheus targets to this file, and keep it up to date; the name must end in .json
     #[arg(long, value_name = "FILE")]
     prometheus: Option<PathBuf>,
-    /// Write and reload once, then end; 1 if that fails
+    /// Write the files and reload once, then exit; the exit code is 1 if that fails
     #[arg(long)]
     once: bool,
 }
@@ -66,14 +67,14 @@ impl Watch {
         let printer = Printer::start(output);
         let ended = tokio::select! {
             ended = Box::pin(self.follow(client, backend.as_ref(), Outage::new(output), &printer)) => ended,
-            // A file is written without an await, so none is half done.
+            // Files are written without an await, so a signal cannot interrupt a write.
             signal = signals.next() => if self.once { Err(exit_by(signal)) } else { Ok(()) },
         };
         printer.flush().await;
         ended
     }
 
-    /// Refuses a line that would replace somebody's main configuration.
+    /// Validates the options. Refuses to overwrite a file that may be the main configuration of HAProxy or Prometheus.
     fn check(&self) -> Result<Option<Backend>, Failure> {
         if let Some(path) = &self.prometheus
             && (path.extension().is_none_or(|end| end != "json") || self.prometheus == self.haproxy)
@@ -87,7 +88,7 @@ impl Watch {
         let present = files::read(path).map_err(|error| wrong(&error))?.unwrap_or_default();
         if !present.trim_ascii().is_empty() && !present.starts_with(HAPROXY_HEAD.as_bytes()) {
             return Err(wrong(
-                &"this command did not write that file, and would replace all of it; name another",
+                &"refusing to overwrite a file that this command did not create; choose another path",
             ));
         }
         let name = self.backend.as_ref().unwrap_or(&self.service);
@@ -113,9 +114,10 @@ impl Watch {
                 }
             }
         };
-        // An earlier run may have ended between its write and its reload.
+        // Always reload at the start, because an earlier run may have exited between its write and its reload.
         let mut reload_due = true;
-        // A file that cannot be written at the start is a mistake in the line; later it may be a full disk.
+        // A failed first write is fatal, as the path is probably wrong. Later failures, such as a full disk, are
+        // retried.
         self.write(&service, backend, &mut reload_due, printer)?;
         self.tell(&service, printer).await?;
         let mut done = self.reload(&mut reload_due).await;
@@ -170,7 +172,7 @@ impl Watch {
                 }
             }
         }
-        // Trouble with one file does not keep the other from being written.
+        // An error with one file does not keep the other from being written.
         let mut written = Ok(());
         if let Some((path, backend)) = self.haproxy.as_ref().zip(backend) {
             written = files::replace(path, &backend.text(&targets)).map(|changed| *reload_due |= changed);
@@ -181,7 +183,7 @@ impl Watch {
         written.map_err(Failure::Local)
     }
 
-    /// Where files are kept, printing is only a log, and the files matter more.
+    /// Prints the instances. If files are being written, printing is best-effort, so that it cannot delay them.
     async fn tell(&self, service: &Service, printer: &Printer) -> Result<(), Failure> {
         let service = service.clone();
         let print = move |output: &Output| show(&service, output);

@@ -1,5 +1,5 @@
-//! Imports into a store of one room that lives in this test: it knows `client_id`s as the real one
-//! does, and fails where it is told to.
+//! Tests imports against a fake store with one room. The fake deduplicates by `client_id` like the real store, and can
+//! be set to fail at a given batch.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -20,11 +20,11 @@ struct State {
     room: bool,
     users: BTreeSet<String>,
     messages: Vec<Message>,
-    /// How many lines each batch had.
+    /// The number of lines in each batch received.
     batches: Vec<usize>,
-    /// Breaks the connection of this batch (from 0) after having applied it.
+    /// The index (from 0) of a batch that is applied, but whose connection is closed without a response.
     break_after: Option<usize>,
-    /// Refuses from this batch on.
+    /// The index of the first batch to refuse. All later batches are refused too.
     refuse_from: Option<usize>,
 }
 
@@ -108,7 +108,7 @@ fn answer(method: &str, path: &str, body: &[u8], state: &mut State) -> Answer {
             (200, serde_json::to_value(page).expect("JSON"))
         }
         ("POST", "/v1/rooms/r/messages/batch") => return batch(body, state),
-        other => panic!("an import does not ask for {other:?}"),
+        other => panic!("unexpected request: {other:?}"),
     })
 }
 
@@ -164,11 +164,11 @@ fn batch(body: &[u8], state: &mut State) -> Answer {
 fn file(directory: &TempDir, name: &str, bytes: &[u8]) -> PathBuf {
     let path = directory.path().join(name);
     let mut file = std::fs::File::create(&path).expect("a file");
-    file.write_all(bytes).expect("room on the disk");
+    file.write_all(bytes).expect("the file is writable");
     path
 }
 
-/// `count` lines that say their number, from 1.
+/// Returns a log of `count` lines, numbered from 1, and the text of each line.
 fn log(count: usize) -> (Vec<u8>, Vec<String>) {
     let texts: Vec<String> = (1..=count).map(|number| format!("line {number}")).collect();
     let lines = texts
@@ -218,7 +218,7 @@ async fn every_line_becomes_one_message_in_order() {
     assert_eq!(
         state.users.iter().collect::<Vec<_>>(),
         ["a%20b", "ann", "bob"],
-        "root is nobody's to make"
+        "the import must not create a user named root"
     );
 }
 
@@ -243,7 +243,7 @@ async fn an_interrupted_import_goes_on_where_it_stopped() {
         file(&directory, "2004-11-16.txt", &bytes),
     ];
     store.set(|state| state.refuse_from = Some(12));
-    let failure = store.import(&files).await.expect_err("refused on its way");
+    let failure = store.import(&files).await.expect_err("a batch is refused midway");
     assert!(
         matches!(&failure, Failure::Midway { hint, .. } if hint.contains("115 lines were sent")),
         "{failure:?}"
@@ -251,14 +251,14 @@ async fn an_interrupted_import_goes_on_where_it_stopped() {
 
     store.set(|state| state.refuse_from = None);
     let summary = store.import(&files).await.expect("an import");
-    assert_eq!((summary.lines, summary.sent), (190, 75), "115 lines were there");
+    assert_eq!((summary.lines, summary.sent), (190, 75), "115 lines were already imported");
     assert_eq!(store.texts(), [texts.clone(), texts].concat());
 
     let summary = store.import(&files).await.expect("an import");
     assert_eq!((summary.sent, summary.last_seq), (0, None), "nothing is left to do");
 }
 
-/// A room that others write to, and a log that grows, imported again every day.
+/// Simulates a daily import of a growing log into a room that also receives other messages.
 #[tokio::test]
 async fn lines_are_found_wherever_they_are_in_the_room() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
@@ -273,7 +273,7 @@ async fn lines_are_found_wherever_they_are_in_the_room() {
 
     let grown = file(&directory, "2004-11-15.txt", &[half, rest].concat());
     let summary = store.import(&[grown.clone(), other]).await.expect("an import");
-    assert_eq!(summary.sent, 20 - half_lines as u64, "only what is new");
+    assert_eq!(summary.sent, 20 - half_lines as u64, "only new lines are sent");
     let expected = [&texts[..half_lines], &others, &texts[half_lines..]].concat();
     assert_eq!(store.texts(), expected);
     assert_eq!(store.import(&[grown]).await.expect("an import").sent, 0);
@@ -300,7 +300,7 @@ async fn a_half_written_last_line_waits_until_it_is_whole_or_old() {
     store.import(std::slice::from_ref(&whole)).await.expect("an import");
     assert_eq!(store.texts(), ["one", "two"]);
 
-    // Nobody has written to it for a while: the file was saved without a last line end.
+    // The file has not changed for a while, so its last line counts as complete even without a newline.
     let old = std::fs::File::options().write(true).open(&whole).expect("the file");
     old.set_modified(SystemTime::now() - 2 * WRITTEN_WITHIN)
         .expect("a time");
@@ -328,7 +328,7 @@ async fn another_log_of_the_same_name_is_refused() {
     assert_eq!(store.texts(), ["hi", "one"]);
 }
 
-/// Earlier builds read these lines as root's, or took a sign for a part of the nick.
+/// Earlier builds attributed these lines to root, or treated a prefix such as `@` as part of the nick.
 #[tokio::test]
 async fn a_log_that_an_earlier_build_imported_is_not_doubled() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
@@ -395,12 +395,12 @@ async fn what_is_no_log_is_refused_but_for_raw() {
     );
 }
 
-/// With a line that was there before, and one that the annotation is not about.
+/// Also covers a thread whose first line was imported by an earlier run, and lines that the threads file omits.
 #[tokio::test]
 async fn an_annotation_makes_threads() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
     let path = file(&directory, "2004-11-15.txt", &log(30).0);
-    // Lines count from 0. Line 12 answers 3, and 14 that; 4 and 5 answer 3 in the same batch.
+    // Lines count from 0. Line 12 replies to 3, and 14 replies to 12. Lines 4 and 5 reply to 3 within one batch.
     let threads = file(
         &directory,
         "threads.txt",
@@ -413,7 +413,7 @@ async fn an_annotation_makes_threads() {
     };
     import_it().await.expect_err("it is interrupted");
     store.state.lock().expect("no test panics while holding it").refuse_from = None;
-    import_it().await.expect("it goes on");
+    import_it().await.expect("the import resumes");
     let state = store.state.lock().expect("no test panics while holding it");
     let told = state
         .messages
@@ -422,7 +422,7 @@ async fn an_annotation_makes_threads() {
     assert_eq!(told.collect::<Vec<_>>(), [(5, 4), (6, 4), (13, 4), (15, 4), (22, 21)]);
 }
 
-/// irssi's files are named after the channel; the date is in the log.
+/// irssi names its files after the channel, and writes the date inside the log.
 #[tokio::test]
 async fn a_log_that_says_its_date_needs_no_other() {
     let (store, directory) = (Store::start().await, TempDir::new().expect("a directory"));
@@ -472,19 +472,19 @@ async fn what_cannot_be_imported_is_refused_before_anything_is_sent() {
     assert!(matches!(store.import(&twice).await, Err(Failure::Usage(_))));
     assert!(
         matches!(store.import(&twice[..1]).await, Err(Failure::Usage(text)) if text.contains("failed to read")),
-        "it is not there"
+        "the file does not exist"
     );
     let folder = directory.path().join("2004-11-15_folder");
     std::fs::create_dir(&folder).expect("a folder");
     assert!(matches!(store.import(&[folder]).await, Err(Failure::Usage(_))));
     assert!(
         !store.state.lock().expect("no test panics while holding it").room,
-        "not even the room was made"
+        "the room must not be created"
     );
     store
         .import(&[file(&directory, "2004-11-15_fits.txt", &fits)])
         .await
-        .expect("exactly the bound");
+        .expect("a text of the maximum size is accepted");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! When a lock is renewed, and when the command under it must end: arithmetic, without a clock.
+//! Computes when to renew a lock and when to stop the command that runs under it. Does not read a clock.
 //!
 //! ```text
 //! asked                                        term                kill          certain
@@ -6,38 +6,37 @@
 //!                                        |<-------- ttl/3, at most 10 s ------------->|
 //!                                                                     |<- ttl/10 --->|   at most 1 s, but ttl/1000
 //! ```
-//! The lock is certainly held until `certain`: the moment before the request that was answered last was sent,
-//! and the time that its answer gave. The store counts that time from later on, and its clock stands still when
-//! there is no leader, so it may be held for longer, and never shorter.
+//! The lock is guaranteed to be held until `certain`: the send time of the last successful request plus the remaining
+//! time in its response. The store starts counting later, and its clock stops while there is no leader. So the lock may
+//! last longer than that, but never shorter.
 //!
-//! At `term` the command is asked to end, at `kill` it is made to. What lies between `kill` and `certain` is for
-//! whatever keeps the signal from being sent, or from working, in time: a busy machine, a process in the kernel.
-//! With the shortest ttl, a second, that is 100 ms; with the usual one, ten seconds, it is one second.
+//! The command gets SIGTERM at `term` and SIGKILL at `kill`. The margin between `kill` and `certain` covers delays in
+//! sending or delivering the signal, such as a busy machine or a process blocked in the kernel. The margin is 100 ms
+//! for the shortest ttl (1 s), and 1 s for the default ttl (10 s).
 //!
-//! The time is counted by this machine's clock and by the leader's, each of which may run a little fast or slow. It is
-//! assumed that two clocks differ by less than 1 in 1000 (NTP corrects by half of that at most), so the margin is never
-//! less than a thousandth of the ttl.
+//! This machine and the leader each measure the time with their own clock. Their rates are assumed to differ by less
+//! than 1 in 1000 (NTP adjusts a rate by at most half of that), so the margin is at least a thousandth of the ttl.
 
 use std::time::Duration;
 
-/// The shortest ttl that leaves the margins their meaning.
+/// The shortest ttl for which the safety margins are still large enough.
 pub(crate) const TTL_MIN: Duration = Duration::from_secs(1);
 const TERM_LEAD_MAX: Duration = Duration::from_secs(10);
 const KILL_LEAD_MAX: Duration = Duration::from_secs(1);
-/// One attempt to renew, at one node.
+/// The maximum time-out of one renewal attempt at one node.
 const ATTEMPT_MAX: Duration = Duration::from_secs(2);
-/// Between two attempts, so that nodes that refuse at once are not asked without a pause.
+/// The delay between renewal attempts. It prevents a busy loop when nodes refuse immediately.
 pub(crate) const PAUSE: Duration = Duration::from_millis(20);
-/// By so much two clocks may differ: 1 in …
+/// Two clocks are assumed to drift apart by less than one part in this many.
 const DRIFT: u32 = 1000;
 
-/// What follows from the ttl.
+/// The intervals and safety margins derived from a ttl.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Bounds {
-    /// From one successful renewal's request to the next request.
+    /// The time from sending a successful renewal to sending the next one.
     pub(crate) renew_every: Duration,
-    /// A node that is dead or paused takes so much of the time and no more: from when a renewal is due until `term`
-    /// there is a third of the ttl at least, so that each of three nodes is asked once, with the pauses.
+    /// The time-out of one renewal attempt, which limits the time lost on a dead or paused node. Three attempts and
+    /// their pauses fit between the time a renewal is due and `term`, which is at least a third of the ttl.
     pub(crate) attempt: Duration,
     term_lead: Duration,
     kill_lead: Duration,
@@ -49,7 +48,7 @@ impl Bounds {
         let short = (ttl / 10).min(KILL_LEAD_MAX);
         Self {
             renew_every: ttl / 3,
-            // A ttl below TTL_MIN is refused before; a client takes no times of zero.
+            // At least 1 ms, because the client rejects a zero time-out. Callers refuse a ttl below TTL_MIN.
             attempt: ((ttl / 3).saturating_sub(PAUSE * 3) / 3).clamp(Duration::from_millis(1), ATTEMPT_MAX),
             term_lead: (ttl / 3).min(TERM_LEAD_MAX),
             kill_lead: short.max(ttl / DRIFT),
@@ -65,8 +64,8 @@ impl Bounds {
         certain.saturating_sub(self.kill_lead)
     }
 
-    /// Somebody has taken the lock away, so it may be another's already: the command has what is left of its time,
-    /// and that is short.
+    /// Returns when to kill the command after the lock was lost. Another process may hold the lock already, so the
+    /// command gets only a short grace period.
     pub(crate) fn kill_when_lost(&self, now: Duration, certain: Duration) -> Duration {
         self.kill_at(certain).min(now + self.lost_lead)
     }
@@ -92,8 +91,8 @@ mod tests {
         assert_eq!(bounds.kill_when_lost(ms(98_500), certain), ms(99_000));
     }
 
-    /// For every ttl: the command is killed before the lock can be another's, has time between TERM and KILL, and
-    /// three nodes can be asked for a renewal before TERM.
+    /// For every ttl, the command is killed before the lock can expire, it has time between TERM and KILL, and a
+    /// renewal can be tried at three nodes before TERM.
     #[test]
     fn every_ttl_keeps_the_order() {
         for ttl_ms in (1000..=3_600_000).step_by(977) {
@@ -117,7 +116,7 @@ mod tests {
         let certain = ms(10_000_000);
         assert_eq!(bounds.term_at(certain), certain - ms(10_000));
         assert_eq!(bounds.kill_at(certain), certain - ms(3600));
-        // Lost already, the lock leaves no more time than under a short ttl.
+        // Once the lock is lost, the grace period is at most 1 s, however long the ttl is.
         assert_eq!(bounds.kill_when_lost(ms(0), certain), ms(1000));
     }
 

@@ -1,7 +1,7 @@
-//! What becomes the command: a process of this binary that makes sure of its end before it is the command.
+//! `quorate lock run-child`: arranges to be killed when its parent dies, and then executes the user's command.
 //!
-//! The kernel kills it when its parent dies (`PR_SET_PDEATHSIG`), which stays so over `exec`, but has to be asked for
-//! by the process itself. (A program that changes its user loses it: the watchdog remains.)
+//! A process must request `PR_SET_PDEATHSIG` itself, and the setting survives `exec`. A program that changes its user
+//! loses the setting; the watchdog still covers that case.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -9,13 +9,13 @@ use std::process::Command;
 
 use crate::cli::exit::Failure;
 
-/// As shells say it: not found, and found but not to be run.
+/// The exit codes that shells use for a command that is not found, and for one that cannot be executed.
 const NOT_FOUND: u8 = 127;
 const NOT_RUNNABLE: u8 = 126;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct RunChild {
-    /// The process that must be alive
+    /// Process id of the parent; the command is killed when the parent exits
     #[arg(long)]
     parent: i32,
     #[arg(last = true, required = true)]
@@ -26,11 +26,11 @@ impl RunChild {
     pub(crate) fn run(self) -> Result<(), Failure> {
         #[cfg(target_os = "linux")]
         nix::sys::prctl::set_pdeathsig(nix::sys::signal::Signal::SIGKILL).map_err(Failure::local)?;
-        // It may have died before that was said.
+        // The parent may have died before the death signal was set.
         if nix::unistd::getppid().as_raw() != self.parent {
             return Err(Failure::Exit(1));
         }
-        let (program, arguments) = self.command.split_first().expect("the line has a command");
+        let (program, arguments) = self.command.split_first().expect("clap requires a command");
         let error = Command::new(program).args(arguments).exec();
         let code = match error.kind() {
             std::io::ErrorKind::NotFound => NOT_FOUND,

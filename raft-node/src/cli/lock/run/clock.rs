@@ -1,9 +1,9 @@
-//! The clock under which a lock is held.
+//! The clock that measures how long a lock is still held.
 
 use std::time::Duration;
 
-/// Since the machine has started, the time that it slept included: while it sleeps, the lock's time runs out all
-/// the same. (`Instant` stands still then.)
+/// Returns the time since boot, including time spent suspended. `Instant` stops during a suspend, but a lock's ttl
+/// keeps running out.
 pub(crate) fn now() -> Duration {
     #[cfg(target_os = "linux")]
     let clock = nix::time::ClockId::CLOCK_BOOTTIME;
@@ -13,11 +13,11 @@ pub(crate) fn now() -> Duration {
     Duration::from(now)
 }
 
-/// Timers stand still while the machine sleeps, so nobody sleeps for longer than this before he looks again: after
-/// a sleep of the machine a command outlives its lock by so much at most.
+/// The longest sleep between two checks of the clock. Timers stop while the machine is suspended, so this limits how
+/// long a command can outlive its lock after the machine resumes.
 pub(crate) const LOOK: Duration = Duration::from_millis(100);
 
-/// How long to sleep before looking whether the moment has come.
+/// Returns how long to sleep before checking again whether `until` has been reached.
 pub(crate) fn nap(until: Duration) -> Duration {
     until.saturating_sub(now()).min(LOOK)
 }

@@ -1,25 +1,25 @@
-//! The command's process group: what a signal to it comes to, and what is left of it.
+//! Sends signals to the command's process group, and checks whether any of its processes remain.
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-/// To the whole group, also to those of it that are stopped. The number is the group's own until its first process
-/// has been waited for.
+/// Sends `signal` to the whole group, followed by SIGCONT so that stopped processes handle it too. The group's id
+/// cannot be reused until its first process has been reaped.
 pub(super) fn signal(group: Pid, signal: Signal) {
     if killpg(group, signal) == Err(Errno::EPERM) {
-        eprintln!("quorate: {signal} may not be sent to the command: it runs as another user");
+        eprintln!("quorate: not permitted to send {signal} to the command: it runs as another user");
     }
     let _ = killpg(group, Signal::SIGCONT);
 }
 
-/// What is left of a group that was sent KILL.
+/// The processes that remain in a group after SIGKILL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Left {
     Nobody,
-    /// Whom this process may send nothing.
+    /// Only processes of other users, which this process may not signal.
     Others,
-    /// Who has not died yet.
+    /// Processes that have not exited yet.
     Dying,
 }
 
@@ -28,7 +28,8 @@ impl Left {
         Self::by(killpg(group, None))
     }
 
-    /// `asked`: what became of a signal that only asks. It comes to EPERM if there are processes, all of them others'.
+    /// Interprets the result of sending the null signal. EPERM means that all remaining processes belong to other
+    /// users.
     fn by(asked: nix::Result<()>) -> Self {
         match asked {
             Err(Errno::ESRCH) => Left::Nobody,
@@ -40,14 +41,14 @@ impl Left {
     pub(super) fn in_words(self) -> Option<&'static str> {
         match self {
             Left::Nobody => None,
-            Left::Others => Some("processes of another user are left of the command, which may not be killed"),
-            Left::Dying => Some("processes are left of the command, which were killed and do not end"),
+            Left::Others => Some("the command left processes of another user, which cannot be killed"),
+            Left::Dying => Some("some of the command's processes were killed but have not exited"),
         }
     }
 }
 
-/// Whether all that is left of the group is dead, and only not waited for: in a container nobody may ever do that.
-/// Where that cannot be seen, it is not so.
+/// Returns whether only zombies remain in the group. In a container, there may be no process that reaps them. Returns
+/// false if `/proc` cannot be read.
 pub(super) fn is_dead(group: Pid) -> bool {
     let Ok(processes) = std::fs::read_dir("/proc") else {
         return false;
@@ -66,7 +67,7 @@ pub(super) fn is_dead(group: Pid) -> bool {
     dead > 0
 }
 
-/// Of a line as proc(5) has it: `pid (name) state parent group …`; the name may hold anything.
+/// Parses a `stat` line, `pid (name) state parent group …` (see proc(5)). The name may contain any character.
 fn state_and_group(stat: &str) -> Option<(char, i32)> {
     let (_, rest) = stat.rsplit_once(") ")?;
     let mut fields = rest.split(' ');

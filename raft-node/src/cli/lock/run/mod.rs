@@ -1,8 +1,8 @@
-//! `quorate lock run`: a command that runs while a lock is held, and no longer.
+//! `quorate lock run`: runs a command while holding a lock, and stops the command before the lock expires.
 //!
-//! Start reading at [`Run::run`], then `bounds` (when the command must end) and `tenure` (how it is ended; `elect`
-//! uses them too). Two more processes of this binary see to it that the command does not outlive `run` itself:
-//! `child` and `watchdog`.
+//! Start reading at [`Run::run`], then `bounds` (when to stop the command) and `tenure` (how to stop it). `elect` uses
+//! both too. Two more processes of this binary, `child` and `watchdog`, ensure that the command does not outlive `run`
+//! itself.
 
 pub(crate) mod bounds;
 mod child;
@@ -36,24 +36,28 @@ const EXAMPLES: &str = "\
 Examples:
   quorate lock run nightly -- ./backup --all
   quorate lock run deploy --ttl 30 --wait 0 -- sh -c 'make deploy && make check'
-  quorate lock run schema --shared -- ./report    beside other readers, never beside a migration
+  quorate lock run schema --shared -- ./report    runs alongside other shared holders only
 
-The command runs in a process group of its own, with QUORATE_LOCK and QUORATE_LOCK_TOKEN in its environment. The
-lock is renewed every third of the ttl, at whichever node can. INT, TERM and HUP are passed on to the command. When
-it ends, what is left of its group is killed, and the lock given back.
+The command runs in its own process group, with QUORATE_LOCK and QUORATE_LOCK_TOKEN in its environment. The lock is
+renewed every third of the ttl, through any available node. SIGINT, SIGTERM and SIGHUP are forwarded to the command.
+When the command exits, the rest of its process group is killed and the lock is released.
 
-If the lock is lost, or cannot be renewed in time, the group gets TERM at a third of the ttl (at most 10 s) before
-the lock could be another's, and KILL at a tenth (at most 1 s, or a thousandth of the ttl). If this process itself
-is killed or stopped, the group is killed all the same. A process that leaves the group (setsid, a daemon) escapes
-all of this, and one of another user (sudo, a setuid program) cannot be killed: let it check the token. If any such
-process is seen to be left in the group, the lock is not given back, but ends by its ttl.
+If the lock cannot be renewed, the group gets SIGTERM when a third of the ttl (at most 10 s) is left. It gets SIGKILL
+when a tenth is left (at most 1 s, but at least a thousandth of the ttl). If the lock is lost, the group gets SIGTERM
+immediately and SIGKILL within 1 s. The group is also killed if `lock run` itself is killed or stopped.
 
-At a terminal the command has no standard input: it is not the terminal's foreground group.
+A process that leaves the group (setsid, a daemon) or runs as another user (sudo, a setuid program) cannot be killed,
+so guard its writes with the token. If a process survives in the group, the lock is not released but left to expire.
 
-Exit codes: those of the command, 128 + n if signal n ended it; 126 and 127 if it could not be run; 1 if the lock
-could not be had, or was lost, or not all of the command could be ended; 3 if it is not known whether it was had.";
+The command cannot read from a terminal, because it does not run in the terminal's foreground process group.
 
-/// What is needed of the store at the end, for which nobody waits for long.
+Exit codes:
+  the command's own code, or 128 + n if it was killed by signal n
+  126, 127  the command could not be executed, or was not found
+  1         the lock was not acquired or was lost, or some of the command's processes could not be killed
+  3         it is unknown whether the lock was acquired; the command did not run";
+
+/// The time-out for the final release request. It is short, because the ttl cleans up if the request fails.
 pub(crate) const RELEASE_WITHIN: Duration = Duration::from_secs(5);
 
 #[derive(Debug, clap::Args)]
@@ -62,7 +66,7 @@ pub(crate) struct Run {
     lock: String,
     #[command(flatten)]
     terms: Terms,
-    /// Wait for the lock so long; 0: not at all [default: 60m]
+    /// How long to wait if the lock is held; 0 means do not wait [default: 60m]
     #[arg(long, value_name = "TIME", value_parser = parse_wait)]
     wait: Option<Duration>,
     /// The command and its arguments
@@ -73,16 +77,17 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) async fn run(self, client: &Client) -> Result<(), Failure> {
         if self.terms.ttl < TTL_MIN {
-            return Err(Failure::Usage("run needs a ttl of at least 1 s".into()));
+            return Err(Failure::Usage("lock run needs a ttl of at least 1 s".into()));
         }
         let mut signals = Signals::listen().map_err(Failure::local)?;
-        // This also undoes that the signal is ignored, which is inherited: the system would wait for the command itself
-        // then, and its exit code, and whose its number is, would be lost. The command has the system's usual way again.
+        // Installing a handler also overrides an inherited "ignore SIGCHLD". With that setting the kernel would reap
+        // the command itself, so its exit code would be lost and its process id could be reused. The command starts
+        // with the default disposition.
         let children = signal(SignalKind::child()).map_err(Failure::local)?;
         let asked = clock::now();
         let wait = self.wait.unwrap_or(Duration::from_millis(LOCK_WAIT_MS_MAX));
         let wanted = self.terms.wanted(wait);
-        // Dropped, the request's connection is closed, and the node gives up who waited there.
+        // Dropping the request closes its connection, and the node then removes this waiter from the queue.
         let acquired = tokio::select! {
             biased;
             acquired = client.acquire_lock(&self.lock, &wanted) => acquired,
@@ -101,7 +106,7 @@ impl Run {
         let (renewals, certain, asked) = match prepared {
             Ok(prepared) => prepared,
             Err(failure) => {
-                // Nothing has run. If that fails, the ttl does it.
+                // The command has not started. If the release fails, the lock expires after its ttl.
                 let _ = self.give_back(client, &held).await;
                 return Err(failure);
             }
@@ -119,13 +124,13 @@ impl Run {
 
         if let Some(left) = left {
             eprintln!(
-                "quorate: {left}; the lock \"{}\" is not given back, it ends by its ttl",
+                "quorate: {left}; the lock \"{}\" is not released, and will expire after its ttl",
                 self.lock
             );
             return Err(code.err().unwrap_or(Failure::Exit(1)));
         }
         if let (Err(error), Ok(_)) = (self.give_back(client, &held).await, &code) {
-            eprintln!("quorate: failed to give the lock back, its ttl will: {error}");
+            eprintln!("quorate: failed to release the lock, which will expire after its ttl: {error}");
         }
         match code? {
             0 => Ok(()),
@@ -138,7 +143,8 @@ impl Run {
         quickly.release_lock(&self.lock, held.token).await
     }
 
-    /// What renews the lock, until when it is certainly held, and when that was asked for.
+    /// Returns the renewer, the time until which the lock is guaranteed, and the send time of the request that gave
+    /// that guarantee.
     async fn prepare(
         &self,
         client: &Client,
@@ -152,7 +158,7 @@ impl Run {
         };
         let renewals = Renewals::new(client, claim, bounds)?;
         let mut expires_in_ms = held.expires_in_ms;
-        // The wait has used up what was certain: a renewal says anew.
+        // The ttl is counted from the request, so a long wait for the lock uses it up. Renew before starting.
         if clock::now() >= asked + bounds.renew_every {
             asked = clock::now();
             let quickly = client.with_times(bounds.renew_every, bounds.attempt);

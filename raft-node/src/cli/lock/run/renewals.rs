@@ -1,4 +1,4 @@
-//! Renews a lock or the lead of an election over all nodes, for as long as it is held.
+//! Keeps renewing a lock or the leadership of an election, and tries the next node when one fails.
 
 use std::time::Duration;
 
@@ -9,21 +9,22 @@ use tokio::sync::mpsc;
 use super::bounds::{Bounds, PAUSE};
 use super::clock;
 
-/// What is known of the lock.
+/// The result of one renewal attempt.
 #[derive(Debug)]
 pub(crate) enum News {
-    /// It is certainly held until then.
+    /// The lock is guaranteed to be held until this time.
     Certain(Duration),
-    /// It is not held any more.
+    /// The lock is lost, for this reason.
     Lost(String),
-    /// A node could not renew it; others are asked.
+    /// The attempt failed at one node. The next node will be tried.
     Failed(String),
 }
 
-/// News on their way. More than one is there only while the command is being ended; then the task waits.
+/// The capacity of the channel for renewal results. Results pile up only while the command is being stopped. When the
+/// channel is full, the renewal task waits.
 pub(crate) const NEWS: usize = 4;
 
-/// What is renewed.
+/// The lock or election leadership to renew.
 #[derive(Debug, Clone)]
 pub(crate) enum Claim {
     Lock {
@@ -39,7 +40,7 @@ pub(crate) enum Claim {
 }
 
 impl Claim {
-    /// Renews it once.
+    /// Makes one renewal attempt.
     pub(crate) async fn renew(&self, client: &Client) -> News {
         let asked = clock::now();
         let certain = |expires_in_ms| News::Certain(asked + Duration::from_millis(expires_in_ms));
@@ -56,14 +57,15 @@ impl Claim {
                 token,
             } => match client.put_candidate(election, id, terms).await {
                 Ok(seen) => {
-                    // A candidate that was removed enters again by this request, and may lead with another token.
+                    // This request re-adds a removed candidate, which may then lead with a new token. That is a loss
+                    // too.
                     let leads = seen.leader.is_some_and(|leader| leader.token == *token);
                     match seen.candidates.iter().find(|candidate| leads && candidate.id == *id) {
                         Some(own) => certain(own.expires_in_ms),
                         None => News::Lost(format!("the lead of \"{election}\" is lost")),
                     }
                 }
-                // It was removed, and its id is another user's now, or the election is full.
+                // The candidate was removed and cannot be re-added: another user has its id, or the election is full.
                 Err(Error::Refused(problem)) if problem.status != 401 => News::Lost(problem.detail),
                 Err(error) => News::Failed(error.to_string()),
             },
@@ -72,7 +74,7 @@ impl Claim {
 }
 
 pub(crate) struct Renewals {
-    /// One for each node, so that each attempt is at one node and has its bounded time.
+    /// One client per node, so that each attempt goes to a single node with its own time-out.
     nodes: Vec<Client>,
     claim: Claim,
     bounds: Bounds,
@@ -93,7 +95,8 @@ impl Renewals {
         })
     }
 
-    /// Goes on until the lock is lost or nobody listens. `asked`: when the request was sent that is certain.
+    /// Renews until the lock is lost or the receiver of `news` is dropped. `asked` is the send time of the last
+    /// successful request.
     pub(crate) async fn run(self, mut asked: Duration, news: mpsc::Sender<News>) {
         let mut nodes = (0..self.nodes.len()).cycle();
         let mut node = nodes.next().expect("a client has an endpoint");

@@ -1,4 +1,4 @@
-//! A command that runs while a lock is held or an election is led, and is ended before that time is over.
+//! Runs a command while a lock or the leadership of an election is held, and stops the command before that expires.
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -21,21 +21,21 @@ use super::watchdog::Watchdog;
 use crate::cli::exit::Failure;
 use crate::cli::signals::Signals;
 
-/// A killed process is gone at once, unless it is in the kernel; one that is dead, and that nobody waits for, still
-/// counts as one of its group.
+/// How long to wait for a killed process group to disappear. A killed process exits immediately unless it is blocked in
+/// the kernel, but a zombie stays in its group until it is reaped.
 const GONE_WITHIN: Duration = Duration::from_secs(1);
 
-/// What became of the command.
+/// How the command ended.
 pub(crate) struct Outcome {
-    /// Its exit code; what ended it before its time is a failure.
+    /// The command's exit code, or a failure if it could not start or had to be stopped early.
     pub(crate) code: Result<u8, Failure>,
-    /// Not all of it has ended, and why.
+    /// The reason why some of the command's processes still exist. `None` if all have exited.
     pub(crate) left: Option<&'static str>,
 }
 
-/// What is held, and what runs meanwhile.
+/// A held lock or leadership, and the command to run under it.
 pub(crate) struct Tenure<'a> {
-    /// For people: `the lock`.
+    /// The words that precede the name in messages, such as `the lock`.
     pub(crate) kind: &'static str,
     pub(crate) name: &'a str,
     pub(crate) token: u64,
@@ -47,7 +47,7 @@ impl Tenure<'_> {
         format!("{} \"{}\"", self.kind, self.name)
     }
 
-    /// Runs the command for as long as the tenure lasts. `children` must listen from before the command starts.
+    /// Runs the command until it exits or the tenure ends. The SIGCHLD stream `children` must be created beforehand.
     pub(crate) async fn hold(
         &self,
         bounds: Bounds,
@@ -66,7 +66,7 @@ impl Tenure<'_> {
             }
         };
         let mut failed = String::from("no node has answered");
-        // Why the command is made to end, and when it is killed.
+        // Set once the command is being stopped: the reason, and the time at which to kill it.
         let mut ending: Option<(String, Duration)> = None;
         let watched = loop {
             match has_ended(running.group) {
@@ -81,7 +81,7 @@ impl Tenure<'_> {
                 ending = Some((why, bounds.kill_at(certain)));
             }
             let next = match &ending {
-                // What is left then is killed.
+                // `running.end()` below kills the remaining processes.
                 Some((_, kill_at)) if now >= *kill_at => break Ok(()),
                 Some((_, kill_at)) => *kill_at,
                 None => bounds.term_at(certain),
@@ -94,7 +94,7 @@ impl Tenure<'_> {
                         if let Err(error) = running.watchdog.tell(running.group, bounds.kill_at(certain)) {
                             running.signal(Signal::SIGTERM);
                             let kill_at = bounds.kill_when_lost(clock::now(), certain);
-                            ending = Some((format!("the watchdog is gone: {error}"), kill_at));
+                            ending = Some((format!("the watchdog process has exited: {error}"), kill_at));
                         }
                     }
                     News::Failed(why) => failed = why,
@@ -107,7 +107,7 @@ impl Tenure<'_> {
                 () = tokio::time::sleep(clock::nap(next)) => {}
             }
         };
-        // Whatever has happened: nothing of the command goes on without the lock.
+        // In every case, kill the whole group, so that no process keeps running without the lock.
         let (status, left) = running.end().await;
         let status = watched.and(status);
         if let Ok(Some(status)) = &status
@@ -115,17 +115,17 @@ impl Tenure<'_> {
             && status.signal() == Some(Signal::SIGKILL as i32)
             && clock::now() >= bounds.kill_at(certain)
         {
-            // This process was stopped, or the machine slept.
-            let why = format!("the time of {} was over", self.what());
+            // The watchdog killed the command, because this process was stopped or the machine was suspended.
+            let why = format!("{} expired", self.what());
             ending = Some((why, certain));
         }
         let left = left.in_words();
         let code = match (ending, status) {
             (Some((why, _)), _) => {
                 let end = if left.is_some() {
-                    "the command was to end"
+                    "the command could not be stopped completely"
                 } else {
-                    "the command was ended"
+                    "the command was stopped"
                 };
                 Err(Failure::No(412, "lock_lost", format!("{why}; {end}")))
             }
@@ -146,7 +146,7 @@ struct Running {
 
 impl Running {
     fn start(tenure: &Tenure<'_>, kill_at: Duration) -> std::io::Result<Self> {
-        // This very binary, also if another has been put in its place on the disk.
+        // Use the running binary, even if the file on disk has been replaced.
         let program = Path::new("/proc/self/exe");
         let own = if program.exists() {
             program.to_owned()
@@ -162,7 +162,7 @@ impl Running {
             .env("QUORATE_LOCK", tenure.name)
             .env("QUORATE_LOCK_TOKEN", tenure.token.to_string())
             .process_group(0);
-        // Whoever reads from a terminal without being in its foreground is stopped, for good.
+        // A background process that reads from the terminal is stopped (SIGTTIN), and nothing would resume it.
         if std::io::stdin().is_terminal() {
             line.stdin(Stdio::null());
         }
@@ -180,15 +180,15 @@ impl Running {
         group::signal(self.group, signal);
     }
 
-    /// The command has ended, or its time is over: whatever of its group is there ends too, before the lock is given
-    /// back. None: it has not ended in time.
+    /// Kills the remaining processes of the group and waits for them, so that the lock can be released. The exit status
+    /// is `None` if the command did not exit in time.
     async fn end(mut self) -> (std::io::Result<Option<ExitStatus>>, Left) {
-        // What this process may not kill is found below.
+        // The loop below detects processes that this user may not kill.
         let _ = killpg(self.group, Signal::SIGKILL);
         let until = clock::now() + GONE_WITHIN;
         let mut status = Ok(None);
         let left = loop {
-            // Who has not been waited for is still of the group.
+            // Reap the child, because a zombie still counts as a member of the group.
             if matches!(status, Ok(None)) {
                 status = self.child.try_wait();
             }
@@ -204,12 +204,12 @@ impl Running {
         if left == Left::Nobody {
             self.watchdog.done().await;
         }
-        // Else the watchdog, whose pipe is closed without a word, tries once more.
+        // Otherwise the watchdog's pipe closes without `done`, which makes it kill the group once more.
         (status, left)
     }
 }
 
-/// Whether the process has ended. It is left to be waited for, so that its number is not given to another.
+/// Returns whether the process has exited. Does not reap it, so that its id cannot be reused yet.
 fn has_ended(process: Pid) -> std::io::Result<bool> {
     let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT | WaitPidFlag::WNOHANG;
     match waitid(Id::Pid(process), flags) {

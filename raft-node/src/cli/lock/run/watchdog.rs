@@ -1,7 +1,7 @@
-//! Ends the command when `quorate lock run` cannot: because it was killed, or stopped, or is not given the time.
+//! Kills the command when `quorate lock run` cannot, because `run` was killed, stopped or starved of CPU time.
 //!
-//! A process of its own, in a group of its own. It reads what `run` writes: until when the command may live. When
-//! that moment has come, or the pipe is closed without a word, it kills the command's process group.
+//! The watchdog is a separate process in its own process group. `run` sends it the command's deadline over a pipe. The
+//! watchdog kills the command's process group when the deadline passes, or when the pipe closes unexpectedly.
 
 use std::io::{BufRead, Write};
 use std::os::unix::process::CommandExt;
@@ -15,9 +15,9 @@ use nix::unistd::Pid;
 use super::clock;
 use crate::cli::exit::Failure;
 
-/// The last line: the command's group is gone.
+/// The last line that `run` sends. It means that the command's process group has exited.
 const DONE: &str = "done";
-/// It has nothing left to do then but to read that.
+/// How long `run` waits for the watchdog to read that line and exit.
 const DONE_WITHIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
@@ -25,7 +25,7 @@ pub(crate) struct RunWatchdog {}
 
 impl RunWatchdog {
     pub(crate) fn run(self) -> Result<(), Failure> {
-        // Two lines are in the pipe at most, so the reader is never far behind.
+        // At most two lines are queued, so the loop below is never far behind.
         let (lines, told) = mpsc::sync_channel::<String>(2);
         std::thread::spawn(move || {
             for line in std::io::stdin().lock().lines().map_while(Result::ok) {
@@ -38,7 +38,7 @@ impl RunWatchdog {
         let mut killed = false;
         loop {
             let nap = match watched {
-                // Whoever was being made at that moment is killed the next time.
+                // Keep killing, to catch a process that was being forked during the previous kill.
                 _ if killed => clock::LOOK,
                 Some((_, kill_at)) => clock::nap(kill_at),
                 None => Duration::from_secs(1),
@@ -54,7 +54,7 @@ impl RunWatchdog {
             };
             match watched {
                 Some((group, kill_at)) if closed || clock::now() >= kill_at => {
-                    // Gone already is as good.
+                    // It is fine if the group has already exited.
                     let _ = killpg(group, Signal::SIGKILL);
                     killed = true;
                     if closed {
@@ -71,11 +71,11 @@ impl RunWatchdog {
 fn parse(line: &str) -> Option<(Pid, Duration)> {
     let (group, kill_at) = line.split_once(' ')?;
     let group: i32 = group.parse().ok()?;
-    // 0 and 1 are not a group's number; they would be everybody's.
+    // Never accept 0 or 1: `killpg` would signal this process's own group, or every process.
     (group > 1).then_some((Pid::from_raw(group), Duration::from_millis(kill_at.parse().ok()?)))
 }
 
-/// The side of `run`.
+/// The handle through which `run` controls the watchdog process.
 pub(crate) struct Watchdog {
     process: Child,
 }
@@ -86,20 +86,21 @@ impl Watchdog {
             .args(["lock", "run-watchdog"])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
-            // What is sent to the group of `run` from a terminal is not for it.
+            // Use a separate group, so that terminal signals for `run`, such as ctrl-c, do not reach the watchdog.
             .process_group(0)
             .spawn()?;
         Ok(Self { process })
     }
 
-    /// The group may live until then.
+    /// Sends the watchdog the time at which to kill `group`.
     pub(crate) fn tell(&mut self, group: Pid, kill_at: Duration) -> std::io::Result<()> {
         self.write(&format!("{group} {}\n", kill_at.as_millis()))
     }
 
-    /// The group is gone. Whoever has stopped the watchdog does not keep the lock from being given back.
+    /// Reports that the group has exited, and waits for the watchdog to exit. A watchdog that was stopped is killed, so
+    /// that it cannot delay the release of the lock.
     pub(crate) async fn done(mut self) {
-        // If it is gone, it is done as well.
+        // The write fails only if the watchdog has already exited, which is fine.
         let _ = self.write(&format!("{DONE}\n"));
         drop(self.process.stdin.take());
         let until = clock::now() + DONE_WITHIN;

@@ -1,4 +1,5 @@
-//! Whether the node could listen on its two addresses, from what the kernel shows. Nothing is bound or dialled.
+//! Checks whether the node could listen on its client and peer addresses. Uses only information from the kernel, and
+//! never binds or connects.
 
 use std::fs::read_to_string;
 use std::net::{IpAddr, SocketAddr};
@@ -25,7 +26,7 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
         .filter_map(listener)
         .collect();
     let wanted = [("client-addr", config.client_addr), ("peer-addr", config.peer_addr)];
-    // A running node may have these ports itself, and gives them back before it starts again.
+    // A running node may hold these ports itself. That is not a conflict, because a restart releases them first.
     let own = if findings.running {
         ports_of_holder(config, &tables)
     } else {
@@ -44,7 +45,7 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
             ));
         } else if needs_privilege(addr.port()) {
             findings.error(format!(
-                "{setting}: this user may not listen on port {}: give a port from 1024 on, or give the node and this \
+                "{setting}: this user may not listen on port {}: use port 1024 or higher, or give the node and this \
                  check the capability CAP_NET_BIND_SERVICE",
                 addr.port()
             ));
@@ -52,7 +53,8 @@ pub(super) fn check(config: &Config, findings: &mut Findings) {
     }
 }
 
-/// Only a warning, because a proxy or a container may pass one port on to another.
+/// Warns if an advertised port differs from the listening port. This is not an error, because a proxy or a container
+/// may forward the port.
 fn check_advertised_ports(config: &Config, findings: &mut Findings) {
     let source = |flag| match config.initial_cluster.iter().any(|member| member.id == config.id) {
         true => "initial-cluster",
@@ -79,21 +81,21 @@ fn check_advertised_ports(config: &Config, findings: &mut Findings) {
             .and_then(|(_, port)| port.parse::<u16>().ok());
         if port != 0 && advertised_port != Some(port) {
             findings.warn(format!(
-                "{setting}: the node listens on port {port}, but {source} sends others to {advertised}: give both the \
-                 same port, unless one is forwarded to the other"
+                "{setting}: the node listens on port {port}, but {source} advertises {advertised}: use the same port \
+                 in both, unless one is forwarded to the other"
             ));
         }
     }
 }
 
 fn collide(a: SocketAddr, b: SocketAddr) -> bool {
-    // `::` also takes the port for IPv4.
+    // Listening on `::` also occupies the port for IPv4.
     let covers = |a: IpAddr, b: IpAddr| a == b || (a.is_unspecified() && (a.is_ipv6() || b.is_ipv4()));
     let (ip_a, ip_b) = (a.ip().to_canonical(), b.ip().to_canonical());
     a.port() != 0 && a.port() == b.port() && (covers(ip_a, ip_b) || covers(ip_b, ip_a))
 }
 
-/// The address in a line of `/proc/net/tcp` or `tcp6`, if its socket listens.
+/// Parses a line of `/proc/net/tcp` or `tcp6`, and returns its local address if the socket is listening.
 fn listener(line: &str) -> Option<SocketAddr> {
     let [_, local, _, LISTEN, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else {
         return None;
@@ -110,7 +112,8 @@ fn listener(line: &str) -> Option<SocketAddr> {
     Some(SocketAddr::new(ip, u16::from_str_radix(port, 16).ok()?))
 }
 
-/// Where the process listens that holds the data directory. None if this user cannot see that process.
+/// Returns the listening addresses of the process that has locked the data directory, or `None` if this user cannot see
+/// that process.
 fn ports_of_holder(config: &Config, tables: &[String]) -> Option<Vec<SocketAddr>> {
     let lock = config.data_dir.join("LOCK").canonicalize().ok()?;
     let open_files = |process: std::fs::DirEntry| {

@@ -1,4 +1,4 @@
-//! Certificates against their key, their authority, their names and their dates.
+//! Checks each certificate's key, issuer, names and validity period.
 
 use std::path::Path;
 
@@ -55,7 +55,8 @@ fn client(
             false => findings.warn(text),
         }
     }
-    // Only --ca-file says whom the clients trust, and they may trust others too.
+    // The issuer can be checked only against --ca-file. Clients may trust other authorities, so a mismatch is a
+    // warning.
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(authorities?);
     let algorithms = provider().signature_verification_algorithms.all;
@@ -80,7 +81,7 @@ fn peer(id: u64, files: &PeerFiles, findings: &mut Findings) -> Option<()> {
     )
 }
 
-/// What was made of the files, if others would take it.
+/// Records any error, flaw or imminent expiry of loaded certificate files. Returns the value if others would accept it.
 fn judge<T>(setting: &str, file: &Path, made: Result<Made<T>, String>, findings: &mut Findings) -> Option<T> {
     let setting = format!("{setting}: {}", file.display());
     let made = findings.note(&setting, made)?;

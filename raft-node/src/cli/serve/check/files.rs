@@ -1,6 +1,7 @@
-//! The data directory, the audit file, and the key sets of issuers.
+//! Checks the data directory, the audit file, and the key set files of issuers.
 //!
-//! The code that opens a directory or an audit file also changes it. So it runs on a copy of the small parts that it reads.
+//! Opening a data directory or an audit file modifies it, so the check opens a temporary copy of the small parts that
+//! opening reads.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -20,9 +21,10 @@ use raft_node::config::Config;
 
 use super::Findings;
 
-/// Of a file at most so much is copied: the end of an audit, or all of a file that describes the data directory.
+/// The maximum number of bytes copied from one file: the end of the audit file, or a whole metadata file.
 const COPY_BYTES_MAX: u64 = 64 << 10;
-/// The folders of a data directory, and those of the log and the state in them. The uploads below are too many to look at.
+/// How many directory levels get a permission check. This covers the log and the state. Uploaded files are skipped,
+/// because there are too many.
 const DEPTH_MAX: u32 = 3;
 
 pub(super) fn check(config: &Config, findings: &mut Findings) {
@@ -55,7 +57,7 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
     let free = disk.blocks_available().saturating_mul(disk.fragment_size());
     if free < config.disk_free_min {
         findings.warn(format!(
-            "data-dir: {} MiB are free, less than disk-free-min, so the node would refuse writes: make room",
+            "data-dir: {} MiB are free, less than disk-free-min, so the node would refuse writes: free up space",
             free >> 20
         ));
     }
@@ -65,8 +67,8 @@ fn data_dir(config: &Config, findings: &mut Findings) -> anyhow::Result<()> {
     let owner = dir.metadata()?.uid();
     if geteuid().is_root() && owner != 0 {
         findings.warn(format!(
-            "data-dir: it belongs to user {owner}, and root may read everything: run the check as that user to test \
-             permissions"
+            "data-dir: it belongs to user {owner}, but the check runs as root, which may access everything: run the \
+             check as that user to test permissions"
         ));
     }
     let copy = scratch()?;
@@ -89,7 +91,7 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
             _ => Ok(()),
         });
         match copied {
-            // A running node replaces files.
+            // A file may vanish meanwhile, because a running node replaces files.
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 bail!("failed to read {}: {error}", from.display())
             }
@@ -97,7 +99,7 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
         }
     }
     let opened = NodeDir::open(copy, config.id)?;
-    // The log and the state of a running node change while they are read.
+    // Skip the log and the state of a running node, because they would change while being read.
     if findings.running {
         return Ok(());
     }
@@ -117,7 +119,7 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
             dir.join("log").display()
         );
     }
-    // The state is ahead of the log only if it is exactly a snapshot that was just installed.
+    // The state may be ahead of the log only if it is exactly a snapshot that was just installed.
     let pointer = fs::read_to_string(dir.join("state/POINTER")).unwrap_or_default();
     let installed = applied
         .last
@@ -125,9 +127,9 @@ fn contents(config: &Config, copy: &Path, findings: &mut Findings) -> anyhow::Re
     Ok(check_agreement(&opened, &log.state, applied.last, installed)?)
 }
 
-/// Whether this user may read and write it, and what lies in it down to this depth.
+/// Checks that this user may read and write `path` and its contents, down to `depth` levels.
 fn writable(path: &Path, depth: u32) -> anyhow::Result<()> {
-    // RocksDB never writes to a table again, and the node does not use lost+found.
+    // RocksDB never modifies an `.sst` file, and the node does not use lost+found.
     let mode = match path.extension() {
         _ if path.ends_with("lost+found") => return Ok(()),
         _ if path.is_dir() => AccessFlags::W_OK | AccessFlags::X_OK,
@@ -135,10 +137,10 @@ fn writable(path: &Path, depth: u32) -> anyhow::Result<()> {
         _ => AccessFlags::R_OK | AccessFlags::W_OK,
     };
     match access(path, mode) {
-        // A running node removes files.
+        // A file may vanish meanwhile, because a running node removes files.
         Ok(()) | Err(nix::Error::ENOENT) => {}
         Err(error) => bail!(
-            "this user cannot write to {} ({}): give it to the node's user (chown -R), on a writable disk",
+            "this user cannot write to {} ({}): make the node's user its owner (chown -R), on a writable disk",
             path.display(),
             error.desc()
         ),
@@ -156,13 +158,13 @@ fn audit(path: &Path, data_dir: &Path, running: bool) -> anyhow::Result<()> {
         let folder = path.parent().filter(|folder| *folder != Path::new(""));
         let folder = folder.unwrap_or(Path::new("."));
         let hint = if folder == data_dir {
-            ", which opens the audit before it makes its data directory"
+            ", which opens the audit file before it creates its data directory"
         } else {
             ""
         };
         ensure!(
             folder.is_dir(),
-            "there is no folder {}: make it for the node{hint}",
+            "the directory {} does not exist: create it for the node{hint}",
             folder.display()
         );
         return writable(folder, 0);
@@ -175,10 +177,10 @@ fn audit(path: &Path, data_dir: &Path, running: bool) -> anyhow::Result<()> {
         running || !is_locked(path),
         "another node writes to {shown}: give each its own file"
     );
-    // Not `access`, which refuses a file that may only grow.
+    // Open the file instead of calling `access`, which reports an append-only file as not writable.
     let file = File::options().read(true).append(true).open(path);
     let mut file =
-        file.map_err(|error| anyhow::anyhow!("failed to open {shown}: {error}; give it to the node's user"))?;
+        file.map_err(|error| anyhow::anyhow!("failed to open {shown}: {error}; make the node's user its owner"))?;
     let mut end = Vec::new();
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(COPY_BYTES_MAX)))?;
     file.take(COPY_BYTES_MAX).read_to_end(&mut end)?;
@@ -194,13 +196,13 @@ fn key_set(path: &Path) -> Result<(), String> {
     match set.is_ok_and(|set| set["keys"].is_array()) {
         true => Ok(()),
         false => Err(format!(
-            "{} is no JSON Web Key Set, so nobody could sign in: save the issuer's {{\"keys\": […]}} as UTF-8",
+            "{} is not a JSON Web Key Set, so nobody could sign in: save the issuer's {{\"keys\": […]}} as UTF-8",
             path.display()
         )),
     }
 }
 
-/// Whether another process holds the lock on this file. A free lock is taken for the time of one system call.
+/// Returns whether another process holds the lock on this file. If not, the test briefly takes the lock itself.
 fn is_locked(path: &Path) -> bool {
     File::open(path).is_ok_and(|file| matches!(file.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
@@ -212,7 +214,7 @@ fn scratch() -> anyhow::Result<tempfile::TempDir> {
     private.context("it was not tested: the check needs a temporary folder; name a writable one in TMPDIR")
 }
 
-/// The error about a copy, as one about the original.
+/// Rewrites an error about the temporary copy so that it names the original path.
 fn renamed(error: &anyhow::Error, copy: &Path, original: &Path) -> anyhow::Error {
     let text = error
         .to_string()
