@@ -1,5 +1,4 @@
-//! `quorate-planted`: `quorate` with one mistake in it, for tests that must find it. See
-//! `quorate_state_machine::planted`.
+//! `quorate-planted`: `quorate` with one deliberate bug, which tests must detect. See `quorate_state_machine::planted`.
 
 #[path = "../cli/mod.rs"]
 mod cli;
@@ -8,10 +7,10 @@ use std::process::ExitCode;
 
 use quorate_state_machine::planted::{Bug, plant};
 
-/// Names the bug.
+/// The environment variable that selects the bug.
 const VARIABLE: &str = "QUORATE_PLANTED_BUG";
 
-/// As of a wrong command line.
+/// The exit code for an invalid command line.
 const USAGE: u8 = 2;
 
 fn main() -> ExitCode {

@@ -1,4 +1,4 @@
-//! `quorate cert`: certificates for those who have no authority that issues them.
+//! `quorate cert`: creates TLS certificates, for operators who have no certificate authority.
 
 mod authority;
 
@@ -16,19 +16,20 @@ use super::output::Output;
 const EXAMPLES: &str = "\
 Examples:
   quorate cert 1=10.0.0.1 2=10.0.0.2 3=10.0.0.3,chat-3.example.org
-  quorate cert 4=10.0.0.4                 a node that is added later
-  quorate cert --renew 1=10.0.0.1         before the year is over
+  quorate cert 4=10.0.0.4                 for a node that is added later
+  quorate cert --renew 1=10.0.0.1         before the certificate expires
 
-The first makes an authority of your own, ca.crt and ca.key, and for each node a certificate and its key. Copy ca.crt,
-node-N.crt and node-N.key to the machine of node N, and start it with
+The first run creates your own certificate authority (ca.crt and ca.key), and a certificate and key
+for each node. Copy ca.crt, node-N.crt and node-N.key to node N's machine, and start the node with:
   quorate serve … --tls-cert node-N.crt --tls-key node-N.key \\
       --peer-tls-cert node-N.crt --peer-tls-key node-N.key --peer-tls-ca ca.crt
 Clients need ca.crt:
   quorate status --endpoints https://10.0.0.1:7101 --ca-file ca.crt
-On its own machine a node can also be asked at https://localhost:7101 and https://127.0.0.1:7101.
-Who has ca.key can be any node: keep it where the nodes are not. A node takes in new files without a restart.
+The certificates are also valid for localhost and 127.0.0.1, for use on the node's own machine.
+Anyone who has ca.key can impersonate any node, so do not keep it on the nodes' machines.
+A node loads new certificate files without a restart.
 
-To change the authority while the cluster serves, finish each step everywhere before the next:
+To replace the authority without downtime, finish each step on all machines before the next:
   quorate cert --add-authority            then copy ca.crt to all nodes and clients
   quorate cert --renew 1=10.0.0.1 2=…     then copy each node's files to it
   quorate cert --retire-authority         then copy ca.crt to all nodes and clients";
@@ -36,22 +37,23 @@ To change the authority while the cluster serves, finish each step everywhere be
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Cert {
-    /// A node's id, and all hosts and addresses at which others reach it, without ports
+    /// A node's id, and all host names and IP addresses at which it is reached, without ports
     #[arg(required_unless_present = "step", conflicts_with = "step", value_name = "ID=HOST,…", value_parser = node)]
     nodes: Vec<Node>,
-    /// Where the files are
+    /// The directory for the certificates and keys, including those of the authority
     #[arg(long, value_name = "DIR", default_value = "certs")]
     dir: PathBuf,
-    /// How long the certificates of nodes are valid
+    /// The number of days for which node certificates are valid
     #[arg(long, value_name = "N", default_value_t = 365, value_parser = clap::value_parser!(u32).range(1..=i64::from(CA_DAYS)))]
     days: u32,
-    /// Replace the files of these nodes; the authority stays
+    /// Replace the certificates and keys of the given nodes, using the existing authority
     #[arg(long, conflicts_with = "step")]
     renew: bool,
-    /// Begin to change the authority: make a new one, which counts beside the old one and issues from now on
+    /// Start replacing the authority: create a new one, which issues all further certificates. The old one stays
+    /// trusted
     #[arg(long, group = "step")]
     add_authority: bool,
-    /// End the change: remove the old authority from ca.crt, and delete its key
+    /// Finish replacing the authority: remove the old one from ca.crt, and delete its key
     #[arg(long, group = "step")]
     retire_authority: bool,
 }
@@ -67,7 +69,7 @@ fn node(text: &str) -> Result<Node, String> {
         .split_once('=')
         .ok_or("expected ID=HOST, such as 1=10.0.0.1 or 2=10.0.0.2,chat.example.org")?;
     let id = id.parse::<u64>().ok().filter(|id| (1..=NODE_ID_MAX).contains(id));
-    let id = id.ok_or("a node's id is a number from 1 on")?;
+    let id = id.ok_or("a node id must be a positive whole number")?;
     let hosts = hosts.split(',').map(host).collect::<Result<Vec<_>, _>>()?;
     Ok(Node { id, hosts })
 }
@@ -89,7 +91,7 @@ fn host(text: &str) -> Result<String, String> {
     match is_plain {
         true => Ok(text.to_ascii_lowercase()),
         false => Err(format!(
-            "{text:?} is neither a host such as chat.example.org nor an address"
+            "{text:?} is neither a host name such as chat.example.org nor an IP address"
         )),
     }
 }
@@ -99,8 +101,8 @@ impl Cert {
         let needs_authority = self.renew || self.add_authority || self.retire_authority;
         if needs_authority && !authority::exists(&self.dir) {
             return Err(Failure::not_found(format!(
-                "there is no authority in {}, and the cluster would not trust a new one: name the folder with the \
-                 cluster's ca.crt and ca.key in --dir",
+                "there is no authority in {}, and the cluster would not trust a new one: set --dir to the directory \
+                 with the cluster's ca.crt and ca.key",
                 self.dir.display()
             )));
         }
@@ -129,15 +131,15 @@ impl Cert {
         let mut ids = BTreeSet::new();
         if let Some(Node { id, .. }) = nodes.iter().find(|node| !ids.insert(node.id)) {
             return Err(Failure::Usage(format!(
-                "node {id} stands there twice: name all its hosts at once, as in {id}=10.0.0.1,chat.example.org"
+                "node {id} is given twice: list all its hosts at once, as in {id}=10.0.0.1,chat.example.org"
             )));
         }
         let files = |id: u64| [dir.join(format!("node-{id}.crt")), dir.join(format!("node-{id}.key"))];
-        // Before anything is written: all or nothing.
+        // Check for existing files first, so that a refused command writes nothing.
         let there = nodes.iter().flat_map(|node| files(node.id)).find(|file| file.exists());
         if let Some(file) = there.filter(|_| !renew) {
             return Err(Failure::conflict(format!(
-                "{} is there already: --renew replaces it",
+                "{} already exists: use --renew to replace it",
                 file.display()
             )));
         }
@@ -145,8 +147,8 @@ impl Cert {
         if is_new {
             if let Some(file) = authority::node_certificates(&dir).unwrap_or_default().first() {
                 return Err(Failure::conflict(format!(
-                    "{} is there without its authority, and its node would not trust a new one: name the folder with \
-                     the cluster's ca.crt and ca.key in --dir",
+                    "{} exists without its authority, and its node would not trust a new one: set --dir to the \
+                     directory with the cluster's ca.crt and ca.key",
                     file.display()
                 )));
             }
@@ -217,8 +219,8 @@ mod tests {
         assert_eq!(hosts("2=[::1],Chat.Example.org"), Ok(both));
         for (text, word) in [
             ("1", "ID=HOST"),
-            ("0=a", "from 1 on"),
-            ("x=a", "from 1 on"),
+            ("0=a", "positive"),
+            ("x=a", "positive"),
             ("1=", "neither"),
             ("1=a b", "neither"),
             ("1=10.0.0.1:7101", "give only 10.0.0.1"),
@@ -245,9 +247,9 @@ mod tests {
     fn a_node_that_is_given_twice_is_refused_and_nothing_is_written() {
         let dir = tempfile::tempdir().expect("a folder");
         let dir = dir.path().join("certs");
-        let refused = cert(&dir, false, &["1=a.example", "2=c.example", "1=b.example"]).expect_err("which one?");
+        let refused = cert(&dir, false, &["1=a.example", "2=c.example", "1=b.example"]).expect_err("duplicate");
         assert!(
-            matches!(&refused, Failure::Usage(why) if why.contains("node 1 stands there twice")),
+            matches!(&refused, Failure::Usage(why) if why.contains("node 1 is given twice")),
             "{refused:?}"
         );
         assert!(!dir.exists());
@@ -289,7 +291,7 @@ mod tests {
         cert(dir, false, &["1=a.example", "2=b.example"]).expect("certificates");
         let old = first();
         assert!(authority::retire(dir).is_err(), "no change has begun");
-        // The change is also the way out when the key is lost.
+        // Replacing the authority is also the way to recover from a lost key.
         fs::remove_file(dir.join("ca.key")).expect("it is there");
         authority::add(dir).expect("a second authority");
         assert!(authority::add(dir).is_err(), "one change at a time");
@@ -301,7 +303,7 @@ mod tests {
             .to_string();
         assert!(early.contains("node-2.crt") && !early.contains("node-1.crt"), "{early}");
         cert(dir, true, &["2=b.example"]).expect("a certificate");
-        authority::retire(dir).expect("all have the new one");
+        authority::retire(dir).expect("all certificates are renewed");
         assert!(!counts(old) && counts(first()));
         assert!(!dir.join("ca-old.crt").exists());
     }
@@ -324,7 +326,7 @@ mod tests {
             assert!(!is_key || mode & 0o777 == SECRET, "{file:?}: {mode:o}");
         }
 
-        let refused = cert(&dir, false, &["3=b.example", "1=10.0.0.1"]).expect_err("it is there");
+        let refused = cert(&dir, false, &["3=b.example", "1=10.0.0.1"]).expect_err("node 1 has files");
         assert!(format!("{refused:?}").contains("--renew"), "{refused:?}");
         assert!(!dir.join("node-3.crt").exists(), "all or nothing");
         cert(&dir, true, &["3=b.example", "1=10.0.0.1"]).expect("certificates");
@@ -332,8 +334,8 @@ mod tests {
         assert_ne!(read("node-1.crt"), first);
 
         fs::remove_file(dir.join("ca.key")).expect("it is there");
-        let lost = cert(&dir, false, &["4=b.example"]).expect_err("nobody can sign");
+        let lost = cert(&dir, false, &["4=b.example"]).expect_err("the authority's key is missing");
         assert!(format!("{lost:?}").contains("ca.key"), "{lost:?}");
-        assert_eq!(read("ca.crt"), authority, "it is not replaced by another one");
+        assert_eq!(read("ca.crt"), authority, "the authority is not replaced");
     }
 }

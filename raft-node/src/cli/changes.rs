@@ -1,4 +1,4 @@
-//! `quorate changes`: every change of the store, in order.
+//! `quorate changes`: prints every change to the store, in order.
 
 use std::time::Duration;
 
@@ -12,41 +12,42 @@ use super::output::{Output, visible, visible_json, visible_name};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate changes                                   what happens from now on, until ctrl-c
+  quorate changes                                   print new changes until ctrl-c
   quorate changes --room tea --events message,edit
-  quorate changes --no-follow --output json         all that is kept, as JSON lines
-  quorate changes --from 1.1.907                    go on after the change with this position
+  quorate changes --no-follow --output json         print all retained changes as JSON lines
+  quorate changes --from 1.1.907                    resume after the change at this position
 
-For admins and services. Goes on when nodes fail. To have the store remember how far you have come, or to share the
-changes among workers, use `quorate consumer`.";
+Only admins and services can read changes. The command keeps running when nodes fail. To have the
+cluster remember your position, or to share the changes among workers, use `quorate consumer`.";
 
-/// The contract's largest page.
+/// The largest page size that the API allows.
 const PAGE: u32 = 1000;
 const WAIT: Duration = Duration::from_secs(20);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Changes {
-    /// now, start (the oldest change that is kept), or a position [default: now; start with --no-follow]
+    /// Where to start: `now`, `start` (the oldest retained change), or a position printed earlier [default: now; with
+    /// --no-follow, start]
     #[arg(long, visible_alias = "position", value_name = "POSITION")]
     from: Option<String>,
     #[command(flatten)]
     filter: Filter,
-    /// End when all changes until now are printed
+    /// Exit after printing the existing changes, instead of waiting for new ones
     #[arg(long)]
     no_follow: bool,
-    /// End after so many
+    /// Exit after N changes
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     limit: Option<u64>,
 }
 
-/// Which changes somebody wants.
+/// The flags that select changes by room and event type.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Filter {
-    /// Only the changes of this room
+    /// Include only changes in this room
     #[arg(long)]
     pub(crate) room: Option<String>,
-    /// Only these events, separated by commas
+    /// Include only these event types, separated by commas
     #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(CHANGE_EVENTS))]
     pub(crate) events: Option<Vec<String>>,
 }
@@ -57,7 +58,8 @@ impl Changes {
     }
 
     async fn follow(self, client: Client, output: &Output) -> Result<(), Failure> {
-        // The first request does not wait: if it were repeated at another node, "now" would be later.
+        // The first request does not wait for changes. If a waiting request were retried at another node, "now" would
+        // mean a later position, and changes would be missed.
         let mut query = ChangeQuery {
             position: self.from.or(self.no_follow.then(|| "start".to_owned())),
             room: self.filter.room,
@@ -85,7 +87,7 @@ impl Changes {
     }
 }
 
-/// A change on one line.
+/// Formats a change as one line.
 pub(crate) fn line(change: &BusChange) -> String {
     let data = &change.data;
     let what = match (change.event.as_str(), data["sender"].as_str(), data["text"].as_str()) {
@@ -103,7 +105,7 @@ pub(crate) fn line(change: &BusChange) -> String {
     )
 }
 
-/// For the tables of groups and hooks: the room and the events.
+/// Returns the room and events cells for the tables of consumer groups and hooks.
 pub(crate) fn filter_cells(room: Option<&str>, events: Option<&[String]>) -> [String; 2] {
     [
         room.unwrap_or("(all)").to_owned(),

@@ -1,4 +1,4 @@
-//! `quorate consumer …`: groups whose members share the changes.
+//! `quorate consumer …`: manages and reads consumer groups, whose members share a feed of changes.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -21,20 +21,20 @@ use super::signals::{Signals, exit_by};
 const EXAMPLES: &str = "\
 Examples:
   quorate consumer put mailer --events message
-  quorate consumer read mailer                 print and acknowledge, until ctrl-c
-  quorate consumer show mailer                 how far behind it is
-  quorate consumer dead mailer                 what has failed too often
+  quorate consumer read mailer                 print and acknowledge changes until ctrl-c
+  quorate consumer show mailer                 show how far behind the group is
+  quorate consumer dead mailer                 list changes that failed too often
   quorate consumer requeue mailer
 
-For admins and services. The store remembers how far a group has come. Each change goes to one of its members, at
-least once, and in order within its room.";
+Only admins and services can use consumer groups. The cluster remembers each group's position. Each
+change is delivered at least once, to one member of the group, and in order within its room.";
 
 const PUT_EXAMPLES: &str = "\
 Examples:
   quorate consumer put mailer --events message --visibility 2m
-  quorate consumer put archive --from start    also what has happened already
+  quorate consumer put archive --from start    include past changes
 
-Settings that you leave out go back to their defaults. Without --from, an existing group stays where it is.";
+Omitted settings are reset to their defaults. Without --from, an existing group keeps its position.";
 
 const READ_EXAMPLES: &str = "\
 Examples:
@@ -42,57 +42,71 @@ Examples:
   quorate consumer read archive --output json >> archive.jsonl
   quorate consumer read mailer --count 10
 
-A change is acknowledged once it is written to standard output, even if the program behind a pipe never reads it. So
-use --count instead of head. Goes on when nodes fail; a change may then be printed twice.";
+A change is acknowledged once it is written to standard output, even if the next program in a pipe
+never reads it. So use --count instead of piping to head. The command keeps running when nodes fail,
+and may then print a change twice.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Consumer {
-    /// Make a group, or replace its settings
+    /// Create a consumer group, or replace its settings
     #[command(after_help = PUT_EXAMPLES)]
     Put {
+        /// The name of the consumer group
         group: String,
-        /// now, start (the oldest change that is kept), or a position; moves an existing group and drops what is pending
+        /// Where to start: `now`, `start` (the oldest retained change), or a position. For an existing group, this
+        /// changes its position and drops its pending changes
         #[arg(long, visible_alias = "position", value_name = "POSITION")]
         from: Option<String>,
         #[command(flatten)]
         filter: Filter,
-        /// Deliver again what is not acknowledged within this time: 100ms to 60m [default: 30s]
+        /// Deliver a change again if it is not acknowledged within this time, from 100ms to 60m [default: 30s]
         #[arg(long, value_name = "TIME", value_parser = parse_ttl)]
         visibility: Option<Duration>,
-        /// After so many failures a change becomes a dead letter: 1 to 1000 [default: 10]
+        /// Give up on a change after N failed deliveries and list it under `consumer dead`, from 1 to 1000 [default:
+        /// 10]
         #[arg(long, value_name = "N")]
         attempts_max: Option<u32>,
     },
     /// Print the group's changes and acknowledge them, until ctrl-c
     #[command(after_help = READ_EXAMPLES)]
     Read {
+        /// The name of the consumer group
         group: String,
-        /// End after so many
+        /// Exit after N changes
         #[arg(long, visible_alias = "limit", value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
         count: Option<u64>,
     },
-    /// Show a group's settings, and how far it has come
-    Show { group: String },
-    /// List groups by name
+    /// Show a group's settings and progress
+    Show {
+        /// The name of the consumer group
+        group: String,
+    },
+    /// List consumer groups, sorted by name
     List {
-        /// At most so many [default: all]
+        /// The maximum number of groups to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
-    /// Delete a group with its dead letters
-    Delete { group: String },
-    /// List the changes that have failed too often
+    /// Delete a group, including its dead letters (changes that failed too often)
+    Delete {
+        /// The name of the consumer group
+        group: String,
+    },
+    /// List a group's dead letters: the changes that it gave up on after too many failed deliveries
     Dead {
+        /// The name of the consumer group
         group: String,
-        /// At most so many [default: all]
+        /// The maximum number of dead letters to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
-    /// Have dead letters delivered again
+    /// Queue dead letters (changes that failed too often) for delivery again
     Requeue {
+        /// The name of the consumer group
         group: String,
-        /// As `dead` shows them [default: the oldest, as many as the group has room for]
+        /// The positions of the dead letters, as shown by `consumer dead` [default: the oldest ones, as many as fit in
+        /// the group's queue]
         positions: Vec<String>,
     },
 }
@@ -183,12 +197,14 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
         };
         printer.warn(code, notice.to_string());
     };
-    // One room at a time keeps the order of the store. What was not printed is not at fault, so it comes again at once.
+    // Handling one room at a time preserves the store's order. A failure to print is not caused by the change, so the
+    // change is redelivered without a delay.
     let member = quorate_client::Consumer::new(client, group)
         .rooms_at_once(1)
         .retry_delay(Duration::ZERO, Duration::ZERO)
         .count(count.unwrap_or(u64::MAX));
-    // The first signal lets the member print and acknowledge what it holds; the second does not wait for that.
+    // After the first signal, the member prints and acknowledges the changes that it holds. A second signal exits at
+    // once.
     let interrupted = async {
         let first = signals.next().await;
         stop.notify_one();
@@ -206,7 +222,7 @@ async fn read(client: &Client, group: &str, count: Option<u64>, output: &Output)
     ended?;
     match unprinted.into_inner() {
         Some(Failure::Unprinted(error)) => Err(Failure::local(
-            anyhow::Error::new(error).context("failed to write to standard output; the change was given back"),
+            anyhow::Error::new(error).context("failed to write to standard output; the change will be redelivered"),
         )),
         unprinted => unprinted.map_or(Ok(()), Err),
     }
@@ -228,7 +244,8 @@ fn rows(group: &Group) -> Vec<Vec<String>> {
     )
 }
 
-/// The table of one group or hook, which name their counters differently.
+/// Appends the progress rows to the table of a group or hook. `counters` holds the labels, which differ between groups
+/// and hooks.
 pub(crate) fn with_progress<'a>(
     mut rows: Vec<(&'a str, String)>,
     progress: &Progress,

@@ -1,4 +1,4 @@
-//! `quorate edit ROOM SEQ TEXT`: another text for a message.
+//! `quorate edit ROOM SEQ TEXT`: replaces the text of a message.
 
 use quorate_client::Client;
 
@@ -9,17 +9,18 @@ use super::output::Output;
 const EXAMPLES: &str = "Examples:
   quorate edit lobby 17 'hello, everyone' --as alice
   quorate edit lobby 17 --as alice -- '-text that begins with a hyphen'
-  quorate revisions lobby 17    what it said before
+  quorate revisions lobby 17    show the message's earlier texts
 
-Only the sender edits a message, and admins.";
+Only the sender and admins can edit a message.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Edit {
+    /// The room that contains the message
     room: String,
-    /// The message
+    /// The message's number in the room, as shown by `quorate history`
     seq: u64,
-    /// What it says from now on
+    /// The new text
     text: String,
 }
 

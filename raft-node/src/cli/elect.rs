@@ -1,4 +1,5 @@
-//! `quorate elect`: a command that runs while its candidate leads, and no longer. `lock/run` ends it in time.
+//! `quorate elect`: runs a command only while this process leads an election. `lock/run` stops the command before the
+//! leadership can expire.
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -21,55 +22,61 @@ use super::signals::{Signals, exit_by};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate elect billing -- ./biller             on each machine; one of them runs it
+  quorate elect billing -- ./biller             run on each machine; only the leader starts it
   quorate elect billing --data '{\"url\": \"http://10.0.0.5:8080\"}' -- ./biller
   quorate elect billing --show
   quorate elect billing --watch
 
-The candidate that came first leads; the others wait without a time limit. When the command ends, the next one leads.
-If the lead is lost or cannot be renewed, the command is ended as `quorate lock run --help` describes, and elect ends
-with 1. Have a service manager start it again.
+The candidate that joined first leads, and the others wait without a time limit. When the leader's
+command exits, the next candidate leads. If leadership is lost or cannot be renewed, the command is
+stopped as described in `quorate lock run --help`, and elect exits with 1. Use a service manager to
+restart it.
 
-The command gets QUORATE_LOCK (the election) and QUORATE_LOCK_TOKEN, to guard its writes with If-Lock or --if-lock.
+The command's environment has QUORATE_LOCK (the election's name) and QUORATE_LOCK_TOKEN (the fencing
+token). Pass them in the If-Lock header or with --if-lock, so that a former leader's writes are
+rejected.
 
-Exit codes: those of `quorate lock run`.";
+The exit codes are the same as for `quorate lock run`.";
 
-/// Before the next try, if the lead could not be confirmed.
+/// The delay before the next attempt if leadership could not be confirmed.
 const AGAIN_AFTER: Duration = Duration::from_millis(100);
-/// After the election's stream has failed.
+/// The delay before reconnecting after the election's event stream fails.
 const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, group = clap::ArgGroup::new("what").required(true),
           override_usage = "quorate elect [OPTIONS] <ELECTION> -- <COMMAND>...\n       quorate elect <ELECTION> --show|--watch")]
 pub(crate) struct Elect {
+    /// The name of the election
     election: String,
-    /// The candidate's name, which no other process may have. Default: user@host:pid and a random part
+    /// This candidate's name, which must be unique among all processes [default: user@host:pid plus a random suffix]
     #[arg(long, conflicts_with_all = ["show", "watch"])]
     id: Option<String>,
-    /// After so long without a sign of life, the next candidate leads: 1s to 60m
+    /// How long a candidate stays in the election without sending a heartbeat, from 1s to 60m. If the leader expires,
+    /// the next candidate leads
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_ttl, conflicts_with_all = ["show", "watch"])]
     ttl: Duration,
-    /// What others see beside the name: any JSON
+    /// Any JSON value to publish with this candidate's name, such as its address
     #[arg(long, value_name = "JSON", value_parser = parse_json, conflicts_with_all = ["show", "watch"])]
     data: Option<Value>,
-    /// Only show the leader and the candidates
+    /// Show the leader and the candidates, without joining the election
     #[arg(long, group = "what")]
     show: bool,
-    /// Only print the leader now and after each change, until ctrl-c
+    /// Print the leader now and after each change, until ctrl-c, without joining the election
     #[arg(long, group = "what")]
     watch: bool,
-    /// The command and its arguments
+    /// The command to run while this candidate leads, and its arguments
     #[arg(last = true, group = "what", value_name = "COMMAND")]
     command: Vec<OsString>,
 }
 
-/// The candidate leads.
+/// This candidate's confirmed leadership.
 struct Lead {
     claim: Claim,
     token: u64,
-    /// When the last heartbeat was sent, and until when the lead is certain.
+    /// The time at which the last heartbeat was sent.
     asked: Duration,
+    /// The time until which the leadership is guaranteed.
     certain: Duration,
 }
 
@@ -111,7 +118,7 @@ impl Elect {
         };
         let bounds = Bounds::of(self.ttl);
         let quickly = client.with_times(RELEASE_WITHIN, RELEASE_WITHIN);
-        // A candidate that is left behind, here or below, ends by its ttl.
+        // If the command exits without withdrawing its candidate, here or below, the candidate expires after its ttl.
         let candidacy = tokio::select! {
             biased;
             entered = Candidacy::enter(client, &self.election, &id, terms.clone()) => entered?,
@@ -129,7 +136,8 @@ impl Elect {
                 return Err(failure);
             }
         };
-        // From here on the renewals count by a clock that goes on while the machine sleeps.
+        // From here on, `Renewals` sends the heartbeats. It uses a clock that keeps running while the machine is
+        // suspended.
         drop(candidacy);
         let (news, told) = mpsc::channel(NEWS);
         let watching = tokio::spawn(deposed(client.clone(), self.election.clone(), lead.token, news.clone()));
@@ -142,17 +150,18 @@ impl Elect {
         };
         let Outcome { code, left } = tenure.hold(bounds, lead.certain, told, &mut signals, children).await;
         watching.abort();
-        // The task ends because nobody listens. A heartbeat that came after the withdrawal would enter again.
+        // The renewal task ends because its receiver was dropped. Wait for it, because a heartbeat after the withdrawal
+        // would register the candidate again.
         let _ = renewing.await;
 
         if let Some(left) = left {
-            output.warn("left", &format!("{left}; the lead is not given up, it ends by its ttl"));
+            output.warn("left", &format!("{left}; leadership is kept until its ttl expires"));
             return Err(code.err().unwrap_or(Failure::Exit(1)));
         }
         if let (Err(error), Ok(_)) = (quickly.delete_candidate(&self.election, &id).await, &code) {
             output.warn(
                 "unavailable",
-                &format!("failed to give the lead up, its ttl will: {error}"),
+                &format!("failed to give up leadership, so it ends when its ttl expires: {error}"),
             );
         }
         match code? {
@@ -161,7 +170,7 @@ impl Elect {
         }
     }
 
-    /// Waits until the candidate leads, with enough of its time left to start the command.
+    /// Waits until the candidate leads and enough of its ttl remains to start the command.
     async fn lead(
         &self,
         client: &Client,
@@ -195,7 +204,8 @@ impl Elect {
     }
 }
 
-/// Tells at once when somebody has removed the candidate. The renewals would notice up to a third of the ttl later.
+/// Watches the election, and sends `News::Lost` as soon as this candidate stops leading. The renewals would notice that
+/// up to a third of the ttl later.
 async fn deposed(client: Client, election: String, token: u64, news: mpsc::Sender<News>) {
     let Ok(mut watch) = client.watch_election(&election) else {
         return;
@@ -203,7 +213,7 @@ async fn deposed(client: Client, election: String, token: u64, news: mpsc::Sende
     let is_over = |seen: Election| seen.leader.is_none_or(|leader| leader.token != token);
     loop {
         match watch.next().await.map(is_over) {
-            // The event may come from a node that is behind.
+            // Confirm with a read, because the event may come from a lagging node.
             Ok(true) if client.election(&election).await.is_ok_and(is_over) => break,
             Ok(_) => {}
             Err(_) => tokio::time::sleep(WATCH_AGAIN_AFTER).await,
@@ -214,7 +224,8 @@ async fn deposed(client: Client, election: String, token: u64, news: mpsc::Sende
         .await;
 }
 
-/// Containers may share user, host name and process id, and two candidates with one id would both lead.
+/// Returns a candidate id with a random suffix. Containers may share the user, host name and process id, and two
+/// candidates with the same id would both lead.
 fn default_id() -> String {
     let mut owner = default_owner();
     owner.retain(|c| c.is_ascii_graphic() && c != '/');

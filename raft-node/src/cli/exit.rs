@@ -1,5 +1,5 @@
-//! How a command ends when it does not succeed: one clear line on standard error (with
-//! `--output json` a problem as the API writes it), and an exit code that scripts can branch on.
+//! Reports a failed command: one line on standard error, and an exit code that scripts can branch on. With `--output
+//! json`, the line is a problem object as in the API.
 
 use std::process::ExitCode;
 
@@ -11,36 +11,37 @@ use raft_node::tasks::tell_last;
 
 use super::output::{Format, Output, visible};
 
-/// Refused by the store, or not possible now; nothing was applied.
+/// The exit code if the request was refused or is currently impossible. Nothing was applied.
 const REFUSED: u8 = 1;
-/// What the line says cannot be meant; nothing was applied.
+/// The exit code for an invalid command line. Nothing was applied.
 const USAGE: u8 = 2;
-/// A write may have been applied or not.
+/// The exit code if it is unknown whether a write was applied.
 const UNKNOWN: u8 = 3;
-/// The command was carried out, but its answer could not be written to standard output.
+/// The exit code if the command succeeded, but its result could not be written to standard output.
 const UNPRINTED: u8 = 4;
 
 #[derive(Debug)]
 pub(crate) enum Failure {
     Client(Error),
-    /// What stands on the line, or in a file that it names, cannot be meant.
+    /// The command line, or a file that it names, is invalid.
     Usage(String),
-    /// This machine failed: a file, a socket, a terminal.
+    /// A local operation failed, such as on a file, a socket or the terminal.
     Local(anyhow::Error),
-    /// The command answered, and the answer is no: a status and a code of the contract, and why.
+    /// The command itself detected a failure. Holds an HTTP status and an error code in the style of the API, and a
+    /// message.
     No(u16, &'static str, String),
-    /// Something was begun, and the command has ended before it.
+    /// The command started an operation, and exits without knowing its outcome.
     Unsettled(String),
-    /// A failure of a longer work, with what was done and how to go on.
+    /// A failure partway through a longer operation. `hint` says what was done and how to continue.
     Midway {
         failure: Box<Failure>,
         hint: String,
     },
-    /// A command that was run for the caller has ended so, and has said itself what there is to say.
+    /// Exit with this code and print nothing, for example because a child process has already reported its own error.
     Exit(u8),
-    /// Nobody reads standard output any more (`… | head`): not worth a word.
+    /// The reader closed standard output, as in `… | head`. This is not reported as an error.
     Closed,
-    /// What was asked for is done, and its answer did not get out.
+    /// The operation succeeded, but its result could not be written to standard output.
     Unprinted(std::io::Error),
 }
 
@@ -63,7 +64,7 @@ impl Failure {
         Self::No(503, "unavailable", why)
     }
 
-    /// The cluster answers, but something in it is wrong.
+    /// Creates a failure for a cluster that responds but has a problem.
     pub(crate) fn unhealthy(why: String) -> Self {
         Self::No(503, "unhealthy", why)
     }
@@ -76,12 +77,12 @@ impl Failure {
         Self::No(409, "conflict", why)
     }
 
-    /// What was stored is not what was written.
+    /// Creates a failure for stored data that is corrupt.
     pub(crate) fn damaged(why: String) -> Self {
         Self::No(422, "damaged", why)
     }
 
-    /// Adds what was done and how to go on.
+    /// Adds a hint that says what was done and how to continue.
     pub(crate) fn midway(self, hint: String) -> Self {
         match self {
             Failure::Closed => Failure::Closed,
@@ -95,7 +96,7 @@ impl Failure {
     fn code(&self) -> u8 {
         match self {
             Failure::Client(Error::Invalid(_)) | Failure::Usage(_) => USAGE,
-            // 400: wrong in itself, such as a name with a blank. The words come from the line.
+            // Status 400 means invalid input, such as a name with a space. That input came from the command line.
             Failure::Client(Error::Refused(problem)) if problem.status == 400 => USAGE,
             Failure::Client(error) if error.outcome_unknown() => UNKNOWN,
             Failure::Unsettled(_) => UNKNOWN,
@@ -118,7 +119,7 @@ impl Failure {
         }
     }
 
-    /// The failure as RFC 9457 has it; the store's own words where it spoke.
+    /// Returns the failure as an RFC 9457 problem. If the cluster sent a problem, that one is used.
     fn problem(&self) -> Problem {
         let made = |title: &str, status: u16, code: &str| Problem {
             type_: "about:blank".into(),
@@ -172,7 +173,7 @@ impl Failure {
         }
     }
 
-    /// The key with which a write whose outcome is unknown can be repeated.
+    /// Returns the idempotency key with which a write of unknown outcome can be retried.
     fn key(&self) -> Option<&str> {
         match self {
             Failure::Client(Error::OutcomeUnknown { key, .. }) => key.as_deref(),
@@ -181,7 +182,7 @@ impl Failure {
         }
     }
 
-    /// Says it on standard error and gives the exit code.
+    /// Prints the failure to standard error, and returns the exit code.
     pub(crate) fn report(&self, output: &Output) -> ExitCode {
         if !matches!(self, Failure::Exit(_) | Failure::Closed) {
             let line = match output.format() {
@@ -194,20 +195,21 @@ impl Failure {
                     problem.to_string()
                 }
             };
-            // Whoever does not read it has the exit code.
+            // If standard error is not being read, the exit code still reports the failure.
             tell_last(redact(&line).into_owned());
         }
         ExitCode::from(self.code())
     }
 }
 
-/// `--help` and `--version` are answers; everything else that clap says is wrong usage.
+/// Prints a clap error and returns the exit code. `--help` and `--version` count as success, and everything else as a
+/// usage error.
 pub(crate) fn usage(error: &clap::Error) -> ExitCode {
     if !error.use_stderr() {
         let _ = error.print();
         return ExitCode::SUCCESS;
     }
-    // Not `args()`, which panics when an argument is not UTF-8: that may be the very mistake.
+    // `args()` would panic on an argument that is not UTF-8, which may be the very error being reported.
     let args = std::env::args_os().map(|arg| arg.to_string_lossy().into_owned());
     let args: Vec<String> = args.collect();
     let text = without_secrets(error, &args);
@@ -216,14 +218,15 @@ pub(crate) fn usage(error: &clap::Error) -> ExitCode {
         return Failure::Usage(first.to_owned()).report(&Output::new(Format::Json));
     }
     match text == error.to_string() {
-        // In colour.
+        // Nothing was redacted, so clap can print the error in colour.
         true => drop(error.print()),
         false => tell_last(text.trim_end().to_owned()),
     }
     ExitCode::from(USAGE)
 }
 
-/// clap quotes what it refuses, and that may be a secret in the wrong place.
+/// Returns clap's error text with secrets redacted. clap quotes the argument that it rejects, which may be a misplaced
+/// secret.
 fn without_secrets(error: &clap::Error, args: &[String]) -> String {
     let context = |kind| match error.get(kind) {
         Some(ContextValue::String(text)) => text.as_str(),
@@ -237,7 +240,7 @@ fn without_secrets(error: &clap::Error, args: &[String]) -> String {
         ErrorKind::InvalidSubcommand => (context(ContextKind::InvalidSubcommand), false),
         kind => (context(ContextKind::InvalidValue), kind == ErrorKind::TooManyValues),
     };
-    // A password can look like anything.
+    // A password has no recognisable form, so treat any surplus argument as one.
     let takes_password = args.iter().any(|arg| arg == "login" || arg.contains("password"));
     let is_secret = could_be_secret(refused)
         || (is_surplus && takes_password)
@@ -255,7 +258,7 @@ fn without_secrets(error: &clap::Error, args: &[String]) -> String {
     redact_quoted(&text)
 }
 
-/// Whether a line that could not be parsed asked for JSON.
+/// Returns whether a command line that failed to parse asks for JSON output.
 fn wants_json(args: impl Iterator<Item = String>, env: Option<String>) -> bool {
     let mut format = env;
     let mut args = args.peekable();

@@ -1,5 +1,5 @@
-//! `quorate export ROOM`: the messages of a room as JSON lines, one message a line as the API shows
-//! it. `quorate import jsonl` reads them back.
+//! `quorate export ROOM`: writes a room's messages as JSON lines, one message per line in the API's format. `quorate
+//! import jsonl` reads them back.
 
 use std::fs::File;
 use std::io::{BufWriter, IsTerminal, Write};
@@ -15,39 +15,40 @@ use super::output::Output;
 use super::progress::Progress;
 
 const EXAMPLES: &str = "\
-What is in the room when the export begins is written; what is said meanwhile is not. With --file
-the file is there once it is whole. `quorate import jsonl` reads it back to the same messages.
+The export contains the messages that are in the room when it starts, but not those sent later.
+With --file, the file appears only when it is complete. `quorate import jsonl` reads it back.
 
 Examples:
   quorate export lobby > lobby.jsonl
   quorate export lobby --file lobby.jsonl
   quorate export lobby --after 1000 --limit 500 | jq -r .text";
 
-/// The contract's largest page.
+/// The largest page size that the API allows.
 const PAGE: u32 = 500;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Export {
+    /// The room to export
     room: String,
     /// Write to this file instead of standard output
     #[arg(long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// Only the messages behind this seq
+    /// Export only the messages after this message number (seq)
     #[arg(long, value_name = "SEQ", default_value_t = 0)]
     after: u64,
-    /// At most so many messages [default: all]
+    /// The maximum number of messages to export [default: all]
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
 }
 
-/// What was written to a file.
+/// The summary of an export to a file.
 #[derive(Debug, Serialize)]
 struct Summary {
     room: String,
     file: String,
     messages: u64,
-    /// Of the last message; absent if there was none.
+    /// The seq of the last exported message, or `None` if there were no messages.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_seq: Option<u64>,
 }
@@ -55,7 +56,7 @@ struct Summary {
 impl Export {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let Some(file) = self.file.clone() else {
-            // On a terminal the messages themselves are to be seen.
+            // Show no progress on a terminal, where it would mix with the messages.
             let progress = !std::io::stdout().is_terminal();
             self.write(&client, progress, |lines| output.raw(lines)).await?;
             return Ok(());
@@ -77,7 +78,7 @@ impl Export {
         })
     }
 
-    /// Gives page by page to `write`; returns how many messages there were, and the last one's seq.
+    /// Passes the messages to `write`, one page at a time. Returns the number of messages and the seq of the last one.
     async fn write(
         &self,
         client: &Client,
@@ -94,7 +95,7 @@ impl Export {
             let limit = u32::try_from(wanted - written).unwrap_or(PAGE).min(PAGE);
             let page = client.history(&self.room, &from, limit, Level::Linearizable).await?;
             let messages: Vec<&Message> = page.messages.iter().filter(|message| message.seq <= end).collect();
-            // Retention has removed some.
+            // The page can be empty if retention has removed messages.
             let Some(newest) = messages.last() else { break };
             write(&lines(messages.iter().copied()).1)?;
             written += messages.len() as u64;
@@ -108,18 +109,18 @@ impl Export {
     }
 }
 
-/// Fails if another room has taken the name: the pages may then be of both.
+/// Fails if the room was deleted and recreated, because the export may then mix messages of both rooms.
 pub(super) async fn check_same(client: &Client, room: &Room) -> Result<(), Failure> {
     match client.room(&room.room).await?.id == room.id {
         true => Ok(()),
         false => Err(Failure::conflict(format!(
-            "{} was deleted and made again during the export",
+            "{} was deleted and recreated during the export",
             room.room
         ))),
     }
 }
 
-/// How many messages there are, and one a line.
+/// Encodes messages as JSON lines. Returns the number of messages and the bytes.
 pub(super) fn lines<'m>(messages: impl Iterator<Item = &'m Message>) -> (u64, Vec<u8>) {
     let (mut count, mut lines) = (0, Vec::new());
     for message in messages {
@@ -130,7 +131,8 @@ pub(super) fn lines<'m>(messages: impl Iterator<Item = &'m Message>) -> (u64, Ve
     (count, lines)
 }
 
-/// A file that takes its name when it is whole: one that was cut off looks as well as a whole one.
+/// An output file that gets its final name only when it is complete, because a truncated export looks like a complete
+/// one.
 pub(super) struct Target<'a> {
     path: &'a Path,
     part: PathBuf,
@@ -143,7 +145,7 @@ impl<'a> Target<'a> {
         let mut part = path.as_os_str().to_owned();
         part.push(".part");
         let part = PathBuf::from(part);
-        // A directory that is not there, or not ours, is a slip on the line.
+        // A missing or unwritable directory is a mistake on the command line, so this is a usage error.
         let file = File::create(&part)
             .map_err(|error| Failure::Usage(format!("failed to write {}: {error}", part.display())))?;
         Ok(Self {

@@ -1,4 +1,4 @@
-//! `quorate file`: upload, download, and make links.
+//! `quorate file`: uploads and downloads files, and creates temporary links to them.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -20,7 +20,7 @@ const EXAMPLES: &str = "Examples:
   quorate file get $id small.jpg --width 320 --as bob
   quorate file link $id --as bob
 
-A file is removed when no message and no avatar has named it for a day.";
+A file is deleted once no message or avatar has referred to it for a day.";
 
 #[derive(Debug, clap::Subcommand)]
 #[command(after_help = EXAMPLES)]
@@ -28,30 +28,31 @@ pub(crate) enum File {
     /// Upload a file, and print its id
     #[command(after_help = EXAMPLES)]
     Put {
-        /// A file on this machine
+        /// The local file to upload
         path: PathBuf,
-        /// The name that readers see [default: the file's own]
+        /// The file name shown to readers [default: the name of the local file]
         #[arg(long)]
         name: Option<String>,
     },
-    /// Download a file, or a smaller picture
+    /// Download a file, or a scaled-down copy of an image
     #[command(after_help = EXAMPLES)]
     Get {
-        /// As `file put` and `history` print it
+        /// The file's id, as printed by `file put` and `history`
         id: String,
-        /// A file that does not exist yet, or - [default: standard output]
+        /// Where to save the file, or - for standard output. An existing file is never overwritten [default: standard
+        /// output]
         path: Option<PathBuf>,
-        /// Make a picture at most so wide
+        /// Scale an image down to at most this width
         #[arg(long, value_name = "PIXELS")]
         width: Option<u32>,
-        /// Make a picture at most so high
+        /// Scale an image down to at most this height
         #[arg(long, value_name = "PIXELS")]
         height: Option<u32>,
     },
-    /// Print an address at which anybody can read the file for 15 minutes
+    /// Print a URL from which anyone can download the file for 15 minutes
     #[command(after_help = EXAMPLES)]
     Link {
-        /// As `file put` and `history` print it
+        /// The file's id, as printed by `file put` and `history`
         id: String,
     },
 }
@@ -74,9 +75,11 @@ impl File {
                 height,
             } => {
                 let path = path.filter(|path| path != Path::new("-"));
-                // Somebody else's bytes could steer the terminal.
+                // Never print a file to a terminal, because it may contain escape sequences.
                 if path.is_none() && std::io::stdout().is_terminal() {
-                    return Err(Failure::Usage("say where to save it: quorate file get ID PATH".into()));
+                    return Err(Failure::Usage(
+                        "standard output is a terminal; say where to save it: quorate file get ID PATH".into(),
+                    ));
                 }
                 let mut download = client.download_smaller(&id, width, height).await?;
                 let Some(path) = path else {
@@ -116,7 +119,7 @@ pub(super) async fn upload(client: &Client, source: &Upload) -> Result<wire::Fil
     }
 }
 
-/// Overwrites nothing, and only a whole file gets the name.
+/// Saves a download to `path`. Never overwrites a file, and creates `path` only when the download is complete.
 async fn save(download: &mut Download, path: &Path) -> Result<(), Failure> {
     let unwritten = |error: std::io::Error| {
         Failure::Local(anyhow::Error::new(error).context(format!("failed to write {}", path.display())))
@@ -137,7 +140,7 @@ async fn save(download: &mut Download, path: &Path) -> Result<(), Failure> {
     part.persist_noclobber(path).map_err(|failed| unwritten(failed.error))
 }
 
-/// As it stands behind the text of a message.
+/// Formats an attachment for display after the text of its message.
 pub(super) fn label(file: &wire::File) -> String {
     let name = file.name.as_ref().unwrap_or(&file.type_);
     visible(&format!(" [{name}, {}, file {}]", size(file.bytes), file.id))

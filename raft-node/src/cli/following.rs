@@ -1,4 +1,4 @@
-//! What commands share that print until ctrl-c: they wait for a cluster that is away.
+//! Helpers for commands that print until ctrl-c, and that keep retrying while the cluster is unavailable.
 
 use std::io::Write;
 
@@ -7,7 +7,8 @@ use quorate_client::Error;
 use super::exit::Failure;
 use super::output::{Format, Output};
 
-/// For work that is never half done: what was printed was printed whole.
+/// Runs `work` until it finishes or the user presses ctrl-c. `work` must be safe to cancel at any await point, so it
+/// must print each item in one step.
 pub(crate) async fn until_ctrl_c(work: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
     tokio::select! {
         ended = Box::pin(work) => ended,
@@ -15,7 +16,7 @@ pub(crate) async fn until_ctrl_c(work: impl Future<Output = Result<(), Failure>>
     }
 }
 
-/// A time without any node.
+/// Tracks whether the cluster is unavailable, so that each outage is reported only once.
 pub(crate) struct Outage {
     json: bool,
     lasts: bool,
@@ -29,7 +30,8 @@ impl Outage {
         }
     }
 
-    /// None if no node has served the call: ask again. That is said once an outage. Other errors end the command.
+    /// Returns `None` if no node served the request, in which case the caller should retry. Prints one warning per
+    /// outage. Other errors are passed on.
     pub(crate) fn outlast<T>(&mut self, answer: Result<T, Error>) -> Result<Option<T>, Failure> {
         let json = self.json;
         self.outlast_telling(answer, |text| {
@@ -39,7 +41,7 @@ impl Outage {
         })
     }
 
-    /// The same, for a command that has its own way to say it.
+    /// Works like `outlast`, but passes the warning to `tell` instead of printing it.
     pub(crate) fn outlast_telling<T>(
         &mut self,
         answer: Result<T, Error>,

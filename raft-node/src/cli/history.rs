@@ -1,4 +1,4 @@
-//! `quorate history ROOM`: a page of a room's messages.
+//! `quorate history ROOM`: prints a page of a room's messages.
 
 use clap::ValueEnum;
 use quorate_client::wire::Message;
@@ -11,31 +11,33 @@ use super::output::{Output, visible, visible_name};
 const EXAMPLES: &str = "Examples:
   quorate history lobby                            the newest page
   quorate history lobby --after 100 --limit 20     the 20 messages that follow message 100
-  quorate history lobby --at 2004-11-15T12:30:00Z  what was said then
-  quorate history lobby --around 17 --limit 1      one message; what it said before: quorate revisions
+  quorate history lobby --at 2004-11-15T12:30:00Z  the messages from that time on
+  quorate history lobby --around 17 --limit 1      only message 17 (for edits: quorate revisions)
   quorate history lobby --level local --endpoints http://127.0.0.1:7102";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 #[command(group = clap::ArgGroup::new("position").multiple(false))]
 pub(crate) struct History {
+    /// The room to read
     room: String,
-    /// At most so many messages, 1 to 500
+    /// The maximum number of messages to show, from 1 to 500
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=500))]
     limit: u32,
-    /// The messages that follow this seq
+    /// Show the messages after this message number (seq)
     #[arg(long, value_name = "SEQ", group = "position")]
     after: Option<u64>,
-    /// The messages that precede this seq
+    /// Show the messages before this message number (seq)
     #[arg(long, value_name = "SEQ", group = "position")]
     before: Option<u64>,
-    /// The page with this seq in its middle
+    /// Show the messages around this message number (seq)
     #[arg(long, value_name = "SEQ", group = "position")]
     around: Option<u64>,
-    /// From the first message at this time (RFC 3339) on
+    /// Show the messages from this time on, such as 2004-11-15T12:30:00Z (RFC 3339)
     #[arg(long, value_name = "TIME", group = "position")]
     at: Option<String>,
-    /// linearizable: reflects every acknowledged write; local: what the asked node has
+    /// The read consistency. linearizable: sees every acknowledged write; local: reads one node's data, which may be
+    /// stale
     #[arg(long, value_enum, default_value_t = Level::Linearizable)]
     level: Level,
 }
@@ -64,7 +66,7 @@ impl History {
     }
 }
 
-/// A message on one line, as people read a chat.
+/// Formats a message as one line, in the style of a chat log.
 pub(crate) fn line(message: &Message) -> String {
     let sender = visible_name(&message.sender);
     let text = match &message.text {
@@ -82,7 +84,7 @@ pub(crate) fn line(message: &Message) -> String {
         (None, Some(seq)) => format!("(re {seq}) "),
         (None, None) => String::new(),
     };
-    // Of a redacted message nobody asks whether it had been edited.
+    // Earlier edits of a redacted message are irrelevant.
     let edited = if message.edited_at.is_some() && message.text.is_some() {
         " (edited)"
     } else {
@@ -96,7 +98,7 @@ pub(crate) fn line(message: &Message) -> String {
     )
 }
 
-/// To the second: what is finer only stands in the way of reading.
+/// Shortens an RFC 3339 time to whole seconds, for readability.
 pub(crate) fn time(time: &str) -> String {
     time.get(..19).unwrap_or(time).replace('T', " ")
 }

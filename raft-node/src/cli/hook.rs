@@ -1,4 +1,4 @@
-//! `quorate hook …`: URLs that get the changes, and URLs that post to a room.
+//! `quorate hook …`: manages outgoing hooks, which send changes to a URL, and incoming hooks, which post to a room.
 
 use clap::Subcommand;
 use quorate_client::Client;
@@ -21,9 +21,10 @@ Examples:
   quorate hook retry crm 1.1.907
   url=$(quorate hook incoming create tea builds --as alice)
 
-The leader posts each change to a hook's URL, at least once and in order within its room. The receiver checks the
-header webhook-signature with the secret (Standard Webhooks). The URL must be public, or in the nodes'
---outgoing-allow. Admins and services make any hook; an owner makes one for the own room with --room.";
+The leader posts each change to the hook's URL, at least once and in order within its room. The
+receiver should verify the webhook-signature header with the hook's secret (see Standard Webhooks).
+The URL's address must be public, or allowed by the nodes' --outgoing-allow. Admins and services can
+create any hook. A room's owner can create a hook for that room with --room.";
 
 const INCOMING_EXAMPLES: &str = "\
 Examples:
@@ -32,48 +33,58 @@ Examples:
   quorate hook incoming list tea
   quorate hook incoming delete tea builds
 
-Whoever knows the URL can post to the room, and it is shown only once. Tools that post to Slack work with it.";
+Anyone who knows the URL can post to the room. The URL is shown only once, so save it. It works
+with tools that post to Slack webhooks.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Hook {
-    /// Make an outgoing hook, or replace its settings and resume it; prints its secret
+    /// Create an outgoing hook, or replace its settings and resume it if it is paused. Prints its signing secret
     #[command(after_help = EXAMPLES)]
     Put {
+        /// The name of the hook
         hook: String,
-        /// Gets each change as JSON in a POST
+        /// The URL that receives each change as JSON in a POST request
         #[arg(long)]
         url: String,
         #[command(flatten)]
         filter: Filter,
     },
-    /// Show an outgoing hook, and how far it has come
-    Show { hook: String },
-    /// List outgoing hooks by name
+    /// Show an outgoing hook's settings and progress
+    Show {
+        /// The name of the hook
+        hook: String,
+    },
+    /// List outgoing hooks, sorted by name
     List {
-        /// At most so many [default: all]
+        /// The maximum number of hooks to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
     /// Delete an outgoing hook
-    Delete { hook: String },
-    /// List what a hook has yet to send, has given up, or has sent last
-    Deliveries {
+    Delete {
+        /// The name of the hook
         hook: String,
-        /// pending, failed or delivered
+    },
+    /// List a hook's pending, failed or most recent successful deliveries
+    Deliveries {
+        /// The name of the hook
+        hook: String,
+        /// Which deliveries to list: pending, failed or delivered
         #[arg(long, default_value = "pending", value_parser = |word: &str| HookDeliveryState::try_from(word.to_owned()))]
         state: HookDeliveryState,
-        /// At most so many [default: all]
+        /// The maximum number of deliveries to list [default: all]
         #[arg(long)]
         limit: Option<u32>,
     },
     /// Send a failed or delivered change again
     Retry {
+        /// The name of the hook
         hook: String,
-        /// As `deliveries` shows it
+        /// The id of the delivery, as shown by `hook deliveries`
         id: String,
     },
-    /// Make, list and delete URLs that post to a room
+    /// Create, list and delete incoming hooks: URLs through which other programs post to a room
     #[command(subcommand)]
     Incoming(Incoming),
 }
@@ -81,20 +92,29 @@ pub(crate) enum Hook {
 #[derive(Debug, Subcommand)]
 #[command(after_help = INCOMING_EXAMPLES)]
 pub(crate) enum Incoming {
-    /// Make a URL that posts to the room, and print it; the same name again replaces the URL
+    /// Create a URL that posts to a room, and print it. Reusing a hook's name replaces its URL
     #[command(after_help = INCOMING_EXAMPLES)]
     Create {
+        /// The room to post to
         room: String,
-        /// Its messages have this name in the attribute `incoming`
+        /// The name of the hook. Its messages carry this name in the attribute `incoming`
         name: String,
-        /// For admins: the member from whom the messages come [default: you]
+        /// The room member shown as the sender of the messages. Only admins can set this [default: you]
         #[arg(long, value_name = "USER")]
         sender: Option<String>,
     },
     /// List a room's incoming hooks, without their URLs
-    List { room: String },
+    List {
+        /// The room whose hooks to list
+        room: String,
+    },
     /// Delete an incoming hook; its URL stops working
-    Delete { room: String, name: String },
+    Delete {
+        /// The room that the hook posts to
+        room: String,
+        /// The name of the hook
+        name: String,
+    },
 }
 
 impl Hook {

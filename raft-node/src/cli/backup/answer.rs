@@ -1,5 +1,5 @@
-//! Checks an answer of a bucket before the library reads it. The library takes any page with status 200 for an empty
-//! listing, and refuses a whole listing for one key that it cannot represent.
+//! Checks a bucket's response before `object_store` reads it. That library treats any page with status 200 as an empty
+//! listing, and rejects a whole listing if it cannot represent one key.
 
 use object_store::client::{HttpError, HttpErrorKind};
 use object_store::path::Path;
@@ -7,7 +7,7 @@ use quick_xml::events::Event;
 use reqwest::{Method, StatusCode};
 use serde::{Deserialize, Serialize};
 
-/// Failures that pass, whatever status they come with.
+/// S3 error codes of transient failures. They are retried regardless of the HTTP status.
 const PASSING: [&str; 7] = [
     "InternalError",
     "OperationAborted",
@@ -18,11 +18,11 @@ const PASSING: [&str; 7] = [
     "ThrottlingException",
 ];
 
-/// What a request is for.
+/// The kind of an S3 request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Asked {
     Listing,
-    /// The answer is a stored file, which may hold anything.
+    /// A download. The response body is a stored file, so it may contain anything.
     Content,
     Change,
 }
@@ -37,7 +37,7 @@ impl Asked {
     }
 }
 
-/// The body that the library is to read. An error of the kind `Request` may pass.
+/// Returns the body to pass on to `object_store`. An error of the kind `Request` is transient.
 pub(super) fn checked(asked: Asked, status: StatusCode, body: Vec<u8>) -> Result<Vec<u8>, HttpError> {
     if status.is_success() && asked == Asked::Content {
         return Ok(body);
@@ -56,12 +56,13 @@ pub(super) fn checked(asked: Asked, status: StatusCode, body: Vec<u8>) -> Result
         _ if root == "Error" => Err(said()),
         Asked::Listing if root.starts_with("ListBucket") || root.starts_with("ListObjects") => listing(&text),
         Asked::Change if !root.eq_ignore_ascii_case("html") => return Ok(body),
-        _ => Err("the answer is not that of an S3 store: check AWS_ENDPOINT_URL and any proxy".to_owned()),
+        _ => Err("the response is not from an S3 store: check AWS_ENDPOINT_URL and any proxy".to_owned()),
     };
     checked.map_err(|why| HttpError::new_boxed(HttpErrorKind::Decode, why.into()))
 }
 
-/// The message and the code of an error of S3. Its other parts may repeat the session token.
+/// Extracts the message and the code from an S3 error. The other parts are omitted, because they may contain the
+/// session token.
 pub(super) fn what_it_says(text: &str) -> Option<String> {
     let code = element(text, "Code")?;
     Some(match element(text, "Message").filter(|message| !message.is_empty()) {
@@ -75,7 +76,7 @@ fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     Some(rest.split_once('<')?.0)
 }
 
-/// The name of the first element.
+/// Returns the name of the XML root element.
 fn root(text: &str) -> Option<String> {
     let mut reader = quick_xml::Reader::from_str(text);
     loop {
@@ -87,7 +88,7 @@ fn root(text: &str) -> Option<String> {
     }
 }
 
-/// A page of a listing, as far as the library reads it.
+/// One page of a listing, with only the fields that `object_store` reads.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct ListBucketResult {
@@ -115,7 +116,7 @@ struct Folder {
     prefix: String,
 }
 
-/// The page without keys such as `chat//notes.txt`. No backup has such a key.
+/// Returns the page without keys that `object_store` cannot parse, such as `chat//notes.txt`. No backup has such a key.
 fn listing(text: &str) -> Result<Vec<u8>, String> {
     let page = quick_xml::de::from_str::<ListBucketResult>(text);
     let mut page = page.map_err(|error| format!("the listing cannot be read: {error}"))?;
@@ -159,7 +160,7 @@ mod tests {
             (Asked::Listing, 200, "<ListBucketResult><Contents>", stays),
             (Asked::Listing, 200, cut, stays),
             (Asked::Change, 200, page, stays),
-            // The library deals with these.
+            // These responses are passed on to `object_store`.
             (Asked::Listing, 200, "<ListBucketResult/>", None),
             (Asked::Change, 204, "", None),
             (Asked::Change, 501, &error("NotImplemented"), None),

@@ -1,4 +1,4 @@
-//! The files of a room that comes back. The running cluster may have removed them, so they are uploaded again.
+//! Uploads the attachments of a restored room again, because the running cluster may have removed them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -15,12 +15,12 @@ use crate::cli::progress::Progress;
 #[derive(Debug, Default)]
 pub(super) struct Attachments {
     met: BTreeMap<FileId, File>,
-    /// Their ids in the running cluster.
+    /// Maps a file's id in the backup to its id in the running cluster.
     uploaded: BTreeMap<FileId, String>,
 }
 
 impl Attachments {
-    /// The new ids of those files of a message that are uploaded by now.
+    /// Records the files of a message, and returns the new ids of those that are already uploaded.
     pub(super) fn ids_of(&mut self, message: &Message) -> Result<Vec<String>, Fatal> {
         let mut ids = Vec::new();
         for file in unpack(&message.files.0)? {
@@ -34,7 +34,8 @@ impl Attachments {
         self.met.is_empty()
     }
 
-    /// Uploads all that were met, by way of `dir`. Returns the names of those that the backup lacks.
+    /// Extracts all recorded files into `dir` and uploads them. Returns the names of the files that are missing from
+    /// the backup.
     pub(super) async fn upload(
         &mut self,
         client: &Client,
@@ -58,10 +59,10 @@ impl Attachments {
                 continue;
             }
             let upload = Upload::of_path(path).await.map_err(Failure::local)?;
-            // A restore that is repeated gets the same ids, and so sends the same batches.
+            // With this idempotency key, a repeated restore gets the same file ids and so sends the same batches.
             let client = client.with_key(&format!("restore:{id}"))?;
             let uploaded = client.upload(&upload.named(file.name.clone())).await;
-            let advice = "a file of the room was not uploaded: remove the cause, and repeat the command";
+            let advice = "an attachment was not uploaded: fix the cause, then run the command again";
             let uploaded = uploaded.map_err(|error| Failure::from(error).midway(advice.to_owned()))?;
             self.uploaded.insert(*id, uploaded.id);
             progress.at(done);

@@ -1,5 +1,5 @@
-//! Whose the messages of a room are that comes back. An import names them, and a name may lead to somebody else by now: he
-//! could change what he never wrote.
+//! Chooses the sender names for the messages of a restored room. An import identifies senders by name, but a name may
+//! belong to another user by now. That user could then edit messages that somebody else wrote.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,13 +13,13 @@ use quorate_storage::state::look_at_copy;
 use super::old_room::{created_at_ms, is_same};
 use crate::cli::exit::Failure;
 
-/// The contract's most for one question.
+/// The maximum number of users that the API accepts in one lookup.
 const USERS_AT_ONCE: usize = 100;
 
-/// Somebody who wrote in the room, and the name that he had then.
+/// A sender's user id, and their name in the backup.
 type Author = (u64, String);
 
-/// Some have another name in the running cluster.
+/// The senders in the restored room, and the new names of those who need one.
 #[derive(Debug, Default)]
 pub(super) struct Authors {
     met: BTreeSet<Author>,
@@ -27,7 +27,7 @@ pub(super) struct Authors {
 }
 
 impl Authors {
-    /// Under which name the message is imported.
+    /// Records the sender of a message, and returns the name under which the message is imported.
     pub(super) fn name_of(&mut self, message: &Message) -> String {
         let id = message.sender_id.0.unwrap_or(UserId::ROOT).0;
         let author = (id, message.sender.clone());
@@ -41,8 +41,11 @@ impl Authors {
         name
     }
 
-    /// Asks the running cluster where the names lead. Who is gone gets a user of his name, or of a longer one if somebody
-    /// else has it now. `begun`: when this restore was interrupted, users who are younger are those that it has made.
+    /// Looks up each sender in the running cluster, and decides which ones need a new name. For a deleted sender, the
+    /// import creates a user with the old name, or with a longer name if the old one is taken.
+    ///
+    /// `begun` is the start time of an interrupted attempt at this restore. Users created since then count as created
+    /// by that attempt.
     pub(super) async fn look_up(
         &mut self,
         client: &Client,
@@ -57,10 +60,10 @@ impl Authors {
             let users = client.find_users(&[], &ids).await?;
             for author in some {
                 let (id, name) = author;
-                let himself = old
+                let account = old
                     .get(id)
                     .and_then(|created_at_ms| users.iter().find(|user| is_same(user, *id, *created_at_ms)));
-                if himself.is_some_and(|user| user.user == *name) {
+                if account.is_some_and(|user| user.user == *name) {
                     continue;
                 }
                 let named = match client.user(name).await {
@@ -68,7 +71,7 @@ impl Authors {
                     Err(error) if error.code() == Some("not_found") => None,
                     Err(error) => return Err(error.into()),
                 };
-                if let Some(new) = new_name(author, himself, named.as_ref(), begun) {
+                if let Some(new) = new_name(author, account, named.as_ref(), begun) {
                     self.renamed.insert(author.clone(), new);
                 }
             }
@@ -76,16 +79,17 @@ impl Authors {
         Ok(())
     }
 
-    /// Each with the name that he had, and the one that his messages are under now.
+    /// Returns the old and the new name of each renamed sender.
     pub(super) fn renamed(&self) -> impl Iterator<Item = (&str, &str)> {
         self.renamed.iter().map(|((_, old), new)| (old.as_str(), new.as_str()))
     }
 }
 
-/// None: his old name does. `himself` is he, if he is still a user, and `named` whoever is found by his old name.
+/// Returns the name to import a sender under, or `None` if the old name works. `account` is the sender's user, if it
+/// still exists. `named` is the user that the old name resolves to.
 fn new_name(
     (id, name): &Author,
-    himself: Option<&wire::User>,
+    account: Option<&wire::User>,
     named: Option<&wire::User>,
     begun: Option<Timestamp>,
 ) -> Option<String> {
@@ -95,9 +99,9 @@ fn new_name(
             .zip(created_at)
             .is_some_and(|(begun, created_at)| created_at >= begun)
     };
-    match (himself, named) {
-        (Some(himself), Some(named)) if himself.id == named.id => None,
-        (Some(himself), _) => Some(himself.user.clone()),
+    match (account, named) {
+        (Some(account), Some(named)) if account.id == named.id => None,
+        (Some(account), _) => Some(account.user.clone()),
         (None, Some(named)) if !is_ours(named) => Some(longer(name, *id)),
         (None, _) => None,
     }
@@ -128,17 +132,17 @@ mod tests {
         let begun = "2026-01-02T00:00:00Z".parse().ok();
         let (before, after) = ("2026-01-01T00:00:00.000Z", "2026-01-02T00:00:01.000Z");
         let bob = (7, "bob".to_owned());
-        let new = |himself: Option<wire::User>, named: Option<wire::User>| {
-            new_name(&bob, himself.as_ref(), named.as_ref(), begun)
+        let new = |account: Option<wire::User>, named: Option<wire::User>| {
+            new_name(&bob, account.as_ref(), named.as_ref(), begun)
         };
         let robert = || Some(user("robert", 7, before));
-        assert_eq!(new(robert(), robert()), None, "his former name leads to him");
+        assert_eq!(new(robert(), robert()), None, "the old name resolves to the same user");
         let other = || Some(user("bob", 9, before));
         assert_eq!(new(robert(), other()).as_deref(), Some("robert"));
         assert_eq!(new(robert(), None).as_deref(), Some("robert"));
         assert_eq!(new(None, other()).as_deref(), Some("bob-7"));
-        assert_eq!(new(None, None), None, "a user is made for him");
-        assert_eq!(new(None, Some(user("bob", 9, after))), None, "that is the one");
+        assert_eq!(new(None, None), None, "the import creates the user");
+        assert_eq!(new(None, Some(user("bob", 9, after))), None, "this restore created it");
     }
 
     #[test]

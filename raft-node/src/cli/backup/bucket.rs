@@ -1,4 +1,4 @@
-//! Backups in a bucket of S3, or of a compatible store.
+//! Stores backups in a bucket of S3 or an S3-compatible store.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, OnceLock};
@@ -18,22 +18,24 @@ use crate::cli::output::Output;
 
 pub(super) struct Bucket {
     store: AmazonS3,
-    /// Holds the credentials.
+    /// The builder for variants of `store`. It contains the credentials.
     settings: AmazonS3Builder,
-    /// For uploads, once the store has asked for checksums. Object Lock requires them, and some stores refuse them.
+    /// The client used for uploads once the store has asked for checksums. Checksums are not sent by default: Object
+    /// Lock requires them, but some stores reject them.
     with_checksums: OnceLock<AmazonS3>,
     attempts: u32,
     output: Output,
     name: String,
     prefix: Path,
-    /// Release c424683 wrote under this prefix instead, in which characters such as `ü` and `~` are percent-encoded.
+    /// `prefix` with characters such as `ü` and `~` percent-encoded. Release c424683 wrote its backups there.
     escaped_prefix: Path,
-    /// The folders that are only there. None: not listed yet. Held for a look-up, never across an await.
+    /// The folders that exist only under `escaped_prefix`, or `None` before the first listing. The lock is held only
+    /// for a lookup, never across an await.
     escaped_folders: Mutex<Option<BTreeSet<String>>>,
 }
 
 impl Bucket {
-    /// `BUCKET/PREFIX`; the rest is in the environment, as other programs have it.
+    /// Parses `BUCKET/PREFIX`. All other settings come from the standard `AWS_*` environment variables.
     pub(super) fn parse(text: &str, output: &Output) -> Result<Self, Failure> {
         let (name, prefix) = text.split_once('/').unwrap_or((text, ""));
         let settings = Settings::read(name, std::env::vars_os())?;
@@ -56,12 +58,12 @@ impl Bucket {
         self.escaped_folders.lock().expect("no panic while the lock is held")
     }
 
-    /// Whether the last listing found this folder under the escaped prefix.
+    /// Returns whether the last listing found this folder under the escaped prefix.
     pub(super) fn is_escaped(&self, folder: &str) -> bool {
         self.escaped_folders().as_ref().is_some_and(|all| all.contains(folder))
     }
 
-    /// The key of `FOLDER` or `FOLDER/FILE`.
+    /// Returns the object key for `FOLDER` or `FOLDER/FILE`.
     async fn key(&self, path: &str) -> Result<Path, Failure> {
         if self.prefix != self.escaped_prefix && self.escaped_folders().is_none() {
             self.folders().await?;
@@ -95,7 +97,7 @@ impl Bucket {
                 Ok(_) => return Ok(()),
                 Err(error) if with_checksums.is_none() && asks_for_checksum(&error) => {
                     let store = self.settings.clone().with_checksum_algorithm(Checksum::SHA256).build();
-                    // Another upload may have been faster.
+                    // A concurrent upload may have set it already.
                     let _ = self.with_checksums.set(store.map_err(Failure::local)?);
                 }
                 Err(error) => return Err(self.failed("write", path, &error)),
@@ -133,7 +135,7 @@ impl Bucket {
         let mut folders = under(&self.prefix).await.map_err(failed)?;
         if self.prefix != self.escaped_prefix {
             let escaped = match under(&self.escaped_prefix).await {
-                // Credentials that are limited to the prefix have never written anything there.
+                // If the credentials are limited to `prefix`, they cannot have written under the escaped prefix.
                 Err(error) if reason(&error).contains("AccessDenied") => BTreeSet::new(),
                 listed => &listed.map_err(failed)? - &folders,
             };
@@ -152,18 +154,19 @@ impl Bucket {
         let key = self.key(folder).await?;
         let listed = self.list(folder, &key).await?;
         let files = listed.objects.iter().map(|object| &object.location);
-        // The library shows the marker `FOLDER/` as `FOLDER`.
+        // `object_store` lists the folder marker `FOLDER/` as `FOLDER`.
         Ok(files.filter(|file| **file != key).filter_map(last_part).collect())
     }
 
-    /// Removes the empty object `FOLDER/`, which consoles and copying tools make.
+    /// Removes the folder marker: the empty object `FOLDER/`, which web consoles and copy tools create.
     pub(super) async fn remove_marker(&self, folder: &str) -> Result<(), Failure> {
         let key = self.key(folder).await?;
         let listed = self.list(folder, &key).await?;
         if !listed.objects.iter().any(|object| object.location == key) {
             return Ok(());
         }
-        // No path of the library ends in a slash, except the root of a store. So this store has the folder as its root.
+        // In `object_store`, only the root path of a store ends in a slash. So build a temporary store whose root is
+        // the folder, and delete that root.
         let remove = || async {
             let mut url = self
                 .store

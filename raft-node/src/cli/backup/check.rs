@@ -1,4 +1,4 @@
-//! `quorate backup verify`: reads every byte.
+//! `quorate backup verify`: reads a whole backup and checks its digests.
 
 use futures::{StreamExt, TryStreamExt, stream};
 use serde::Serialize;
@@ -16,7 +16,7 @@ const PIECES_AT_ONCE: usize = 4;
 pub(crate) struct Verify {
     #[command(flatten)]
     stored: Stored,
-    /// As `list` shows it [default: the newest whole one]
+    /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
     backup: Option<String>,
 }
 

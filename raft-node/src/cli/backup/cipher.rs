@@ -1,5 +1,5 @@
-//! Encryption of backups: XChaCha20-Poly1305 in the STREAM construction. Each piece is sealed for its place, and the last
-//! one as the last, so that none can be changed, left out, moved or taken from another backup.
+//! Encrypts backups with XChaCha20-Poly1305 in the STREAM construction. The encryption of a piece covers its number and
+//! whether it is the last one. So a piece cannot be changed, omitted, moved or taken from another backup unnoticed.
 
 use std::path::Path;
 
@@ -13,22 +13,22 @@ use sha2::{Digest, Sha256};
 use super::manifest::{hex, unhex};
 use crate::cli::exit::Failure;
 
-/// The only one there is.
+/// The only supported cipher.
 const CIPHER: &str = "XChaCha20-Poly1305, STREAM-BE32";
 const KEY_BYTES: usize = 32;
-/// A nonce of the cipher without what the construction adds to it.
+/// The cipher's 24-byte nonce, minus the 5 bytes that STREAM appends.
 const NONCE_BYTES: usize = 19;
-/// No piece has this place: the manifest is sealed there.
+/// The STREAM position that is reserved for authenticating the manifest. No piece uses it.
 const MANIFEST_PLACE: u32 = u32::MAX;
 
-/// A key as its file has it.
+/// The encryption key from `--key-file`.
 pub(super) struct Key([u8; KEY_BYTES]);
 
-/// What a manifest says about how the pieces are encrypted.
+/// The encryption parameters, as stored in the manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Encryption {
     cipher: String,
-    /// Tells keys apart, and says nothing about the key.
+    /// A fingerprint that identifies the key without revealing it.
     key_id: String,
     nonce: String,
 }
@@ -36,11 +36,11 @@ pub(super) struct Encryption {
 impl Key {
     pub(super) fn read(path: &Path) -> Result<Self, Failure> {
         let bytes = secret::read(path).map_err(|why| Failure::Usage(format!("--key-file: {why}")))?;
-        // No command to make a key is offered: it would overwrite what may be the only copy of this one.
+        // The error suggests no command that writes a key file, because that could overwrite the only copy of this key.
         Self::parse(&bytes).map_err(|why| {
             Failure::Usage(format!(
-                "{} holds no key, which is 64 hexadecimal digits: {why}. Keep the file if backups were made with it; \
-                 `openssl rand -hex 32` prints a new key for another file",
+                "{} does not contain a key of 64 hexadecimal digits: {why}. Keep this file if backups were made \
+                 with it; to create a key in another file, use `openssl rand -hex 32`",
                 path.display()
             ))
         })
@@ -53,7 +53,7 @@ impl Key {
             lines => return Err(format!("it has {} lines", lines.len())),
         };
         if !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-            return Err("it has other characters than 0-9 and a-f".to_owned());
+            return Err("it has characters other than 0-9 and a-f".to_owned());
         }
         let key = unhex(&digits).and_then(|key| key.try_into().ok());
         key.map(Self).ok_or_else(|| format!("it has {} digits", digits.len()))
@@ -65,11 +65,11 @@ impl Key {
     }
 }
 
-/// Seals and opens the pieces of one backup.
+/// Encrypts and decrypts the pieces of one backup.
 pub(super) struct Cipher(StreamBE32<XChaCha20Poly1305>);
 
 impl Cipher {
-    /// For a new backup.
+    /// Creates the cipher for a new backup, with a random nonce.
     pub(super) fn begin(key: &Key) -> (Self, Encryption) {
         let nonce: [u8; NONCE_BYTES] = rand::random();
         let encryption = Encryption {
@@ -80,7 +80,8 @@ impl Cipher {
         (Self::new(key, nonce), encryption)
     }
 
-    /// For a backup that is there. `name` is for messages.
+    /// Creates the cipher for an existing backup, or returns `None` if the backup is not encrypted. `name` is used in
+    /// error messages.
     pub(super) fn open(
         name: &str,
         key: Option<&Key>,
@@ -89,17 +90,17 @@ impl Cipher {
         let Some(encryption) = encryption else {
             return match key {
                 None => Ok(None),
-                // Whoever can write to the place may have put a store of his own there.
+                // Anyone with write access to the destination could have put a forged backup there.
                 Some(_) => Err(Failure::Usage(format!(
-                    "{name} is not encrypted, so anybody may have made it. If you know that it is yours, leave --key-file \
-                     and QUORATE_BACKUP_KEY_FILE out"
+                    "{name} is not encrypted, so anybody may have made it. If you trust it, omit --key-file and unset \
+                     QUORATE_BACKUP_KEY_FILE"
                 ))),
             };
         };
-        let key = key.ok_or_else(|| Failure::Usage(format!("{name} is encrypted: name its key with --key-file")))?;
+        let key = key.ok_or_else(|| Failure::Usage(format!("{name} is encrypted: pass its key with --key-file")))?;
         if encryption.cipher != CIPHER {
             return Err(Failure::Usage(format!(
-                "{name} is encrypted with {}, which this program does not know",
+                "{name} is encrypted with {}, which this program does not support",
                 encryption.cipher
             )));
         }
@@ -111,7 +112,7 @@ impl Cipher {
             )));
         }
         let nonce = unhex(&encryption.nonce).and_then(|nonce| nonce.try_into().ok());
-        let nonce = nonce.ok_or_else(|| Failure::damaged(format!("the manifest of {name} is damaged: its nonce")))?;
+        let nonce = nonce.ok_or_else(|| Failure::damaged(format!("the manifest of {name} is damaged: bad nonce")))?;
         Ok(Some(Self::new(key, nonce)))
     }
 
@@ -119,31 +120,31 @@ impl Cipher {
         Self(StreamBE32::new(&key.0.into(), &nonce.into()))
     }
 
-    /// Pieces are counted from 1.
+    /// Encrypts a piece. Pieces are numbered from 1.
     pub(super) fn seal(&self, piece: u64, is_last: bool, bytes: &[u8]) -> Vec<u8> {
         let sealed = self.0.encrypt(place(piece), is_last, bytes);
-        sealed.expect("a piece is shorter than what the cipher takes")
+        sealed.expect("a piece is within the cipher's length limit")
     }
 
-    /// None: it is not what was sealed for this place with this key.
+    /// Decrypts a piece. Returns `None` if it was changed, or was encrypted with another key or piece number.
     pub(super) fn unseal(&self, piece: u64, is_last: bool, bytes: &[u8]) -> Option<Vec<u8>> {
         self.0.decrypt(place(piece), is_last, bytes).ok()
     }
 
-    /// Of the manifest's text: nobody can make it without the key.
+    /// Returns the authentication tag of the manifest's text. It cannot be computed without the key.
     pub(super) fn mark(&self, text: &str) -> String {
         let text = Payload {
             msg: &[],
             aad: text.as_bytes(),
         };
         let mark = self.0.encrypt(MANIFEST_PLACE, true, text);
-        hex(&mark.expect("a manifest is shorter than what the cipher takes"))
+        hex(&mark.expect("a manifest is within the cipher's length limit"))
     }
 }
 
 fn place(piece: u64) -> u32 {
     let place = u32::try_from(piece).ok().filter(|place| *place < MANIFEST_PLACE);
-    place.expect("no checkpoint has so many pieces")
+    place.expect("a backup has fewer than u32::MAX pieces")
 }
 
 #[cfg(test)]
@@ -159,10 +160,10 @@ mod tests {
         let (cipher, encryption) = Cipher::begin(&key(1));
         let sealed = cipher.seal(3, false, b"hello");
         let again = Cipher::open("b", Some(&key(1)), Some(&encryption))
-            .expect("a test")
-            .expect("a test");
+            .expect("the key is right")
+            .expect("the backup is encrypted");
         assert_eq!(again.unseal(3, false, &sealed).as_deref(), Some(&b"hello"[..]));
-        assert_eq!(again.unseal(4, false, &sealed), None, "another place");
+        assert_eq!(again.unseal(4, false, &sealed), None, "another piece number");
         assert_eq!(again.unseal(3, true, &sealed), None, "it is not the last one");
         let (other, _) = Cipher::begin(&key(1));
         assert_eq!(other.unseal(3, false, &sealed), None, "another backup");
@@ -179,11 +180,11 @@ mod tests {
         let (_, encryption) = Cipher::begin(&key(1));
         let said = |key: Option<&Key>| match Cipher::open("b", key, Some(&encryption)) {
             Err(Failure::Usage(text)) => text,
-            _ => panic!("refused"),
+            _ => panic!("expected a usage error"),
         };
         assert!(said(Some(&key(2))).contains("not the key of b"));
         assert!(said(None).contains("--key-file"));
-        assert!(Cipher::open("b", None, None).expect("a test").is_none());
+        assert!(Cipher::open("b", None, None).expect("no key is needed").is_none());
         let plain = Cipher::open("b", Some(&key(1)), None);
         assert!(matches!(plain, Err(Failure::Usage(why)) if why.contains("not encrypted")));
     }
@@ -206,7 +207,7 @@ mod tests {
             (String::new(), "it is empty"),
             ("0f".repeat(33), "it has 66 digits"),
             (format!("{digits}\n{digits}"), "it has 2 lines"),
-            (format!("\"{digits}\""), "it has other characters than 0-9 and a-f"),
+            (format!("\"{digits}\""), "it has characters other than 0-9 and a-f"),
         ] {
             assert_eq!(Key::parse(text.as_bytes()).err().as_deref(), Some(cause));
         }

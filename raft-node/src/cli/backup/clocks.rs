@@ -1,4 +1,4 @@
-//! When a backup was taken, although one clock may be wrong: that of its node, or that of this machine.
+//! Chooses a backup's timestamp, allowing for a wrong clock on either the node or this machine.
 
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ use super::folder::newest_taken_at;
 use super::place::Place;
 use crate::cli::output::Output;
 
-/// Clocks that differ by more disagree.
+/// The largest difference at which two clocks still count as agreeing.
 const SKEW_MAX: SignedDuration = SignedDuration::from_mins(2);
-/// For each other node to tell its time.
+/// The time-out for asking another node for its time.
 const ASK_WITHIN: Duration = Duration::from_secs(5);
 
-/// The time of a backup that a node has just begun to hold. If the node and this machine disagree, the other nodes
-/// decide. Without other nodes, the previous backup does.
+/// Returns the timestamp for a backup that a node has just started. If the clocks of that node and this machine
+/// disagree, the other nodes' clocks decide between them. If no other node responds, the time of the previous backup
+/// decides.
 pub(super) async fn taken_at(
     client: &Client,
     cluster: &wire::Cluster,
@@ -50,8 +51,8 @@ pub(super) async fn taken_at(
     chosen
 }
 
-/// The time that more witnesses are closer to. In a tie it is the earlier one, because a time in the future would
-/// silence the alert about missing backups.
+/// Returns whichever time is closer to the majority of `witnesses`. A tie goes to the earlier time, because a time in
+/// the future would suppress the alert about missing backups.
 fn choose(one: Timestamp, other: Timestamp, witnesses: &[Timestamp]) -> Timestamp {
     let (earlier, later) = (one.min(other), one.max(other));
     let is_for_later = |time: &&Timestamp| later.duration_since(**time).abs() < earlier.duration_since(**time).abs();

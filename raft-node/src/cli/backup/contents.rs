@@ -1,4 +1,4 @@
-//! Reads the contents of users' files from a backup, one after the other, with one piece in memory.
+//! Reads the uploaded files from a backup one after another, keeping only one piece in memory.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -18,12 +18,12 @@ use crate::cli::progress::Progress;
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Counted {
     files: u64,
-    /// No node had these when the backup was taken.
+    /// The number of files that no node had when the backup was taken.
     files_lost: u64,
 }
 
 impl Counted {
-    /// To follow a sentence about the backup.
+    /// Returns a note about lost files to append to a summary line. It is empty if none were lost.
     pub(super) fn warning(&self) -> String {
         match self.files_lost {
             0 => String::new(),
@@ -35,13 +35,13 @@ impl Counted {
 #[derive(Clone, Copy)]
 pub(super) enum Destination<'a> {
     Nowhere,
-    /// What is there of an earlier attempt is kept.
+    /// A node's file directory. Files from an earlier attempt are kept.
     Node(&'a FileDir),
     /// A folder of plain files, named by their digests.
     Plain(&'a Path),
 }
 
-/// Checks the wanted contents against their digests, and stores those that are whole.
+/// Checks each wanted file against its digest, and stores the intact ones in `into`.
 pub(super) async fn read(
     folder: &Folder<'_>,
     into: Destination<'_>,
@@ -61,7 +61,7 @@ pub(super) async fn read(
     while reader.at < end {
         let mut head = Vec::new();
         reader.take(HEAD_BYTES as u64, |bytes| head.write_all(bytes)).await?;
-        let content = parse_head(&head).expect("all of it was taken");
+        let content = parse_head(&head).expect("the whole header was read");
         counted.files += u64::from(is_wanted(content));
         if !is_wanted(content) || matches!(into, Destination::Node(dir) if dir.hold(content).unwrap_or_default()) {
             reader.at = reader.at.saturating_add(content.bytes);
@@ -79,9 +79,9 @@ pub(super) async fn read(
 
 struct Reader<'a> {
     folder: &'a Folder<'a>,
-    /// Among all bytes of the backup.
+    /// The read offset, in bytes from the start of the backup.
     at: u64,
-    /// The one that was read last, and its number.
+    /// The number and the bytes of the piece that was read last.
     piece: (u64, Bytes),
     progress: Progress,
 }
@@ -127,7 +127,7 @@ impl Reader<'_> {
             if self.piece.0 != number {
                 self.piece = (number, folder.piece(number).await?.into());
                 self.progress.at(self.at >> 20);
-                // A signal is noticed here.
+                // Yield, so that a signal can interrupt the command here.
                 tokio::task::yield_now().await;
             }
             let rest = self.piece.1.get((self.at % piece_bytes) as usize..);

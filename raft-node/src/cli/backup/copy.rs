@@ -1,4 +1,4 @@
-//! Copies the pieces of a backup from the node that holds it to its place.
+//! Copies the pieces of a backup from the node that holds it to the destination.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -16,30 +16,32 @@ use super::place::Place;
 use crate::cli::exit::Failure;
 use crate::cli::progress::Progress;
 
-/// Pieces on their way at a time: each is in memory once or twice.
+/// The number of pieces copied concurrently. Each one is in memory once, or twice if it is encrypted.
 const PIECES_AT_ONCE: usize = 4;
-/// After a first failure, a busy node is asked again for so long.
+/// How long to keep retrying a busy node after the first failure.
 const BUSY_MAX: Duration = Duration::from_secs(60);
-/// The same for a node that does not answer. After a restart it does not hold the backup any more.
+/// How long to keep retrying a node that does not respond. This is short, because a node that restarts loses the backup
+/// anyway.
 pub(super) const SILENT_MAX: Duration = Duration::from_secs(10);
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(1);
-/// A node may give a backup up after a minute without a request. One piece can take longer than that.
+/// The interval of keep-alive requests. A node may discard a backup after a minute without a request, and copying one
+/// piece can take longer than that.
 const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(15);
 
-/// A backup that is being made.
+/// A backup in progress.
 pub(super) struct Work {
     pub(super) name: String,
     pub(super) held: wire::Backup,
     pub(super) cipher: Option<(Cipher, Encryption)>,
-    /// An earlier attempt may have copied some pieces.
+    /// Whether this continues an earlier attempt, which may have copied some pieces.
     pub(super) is_resumed: bool,
 }
 
-/// Why pieces did not come.
+/// The reason why copying failed.
 pub(super) enum Broken {
     /// The node does not hold the backup any more.
     Gone,
-    /// The node does not answer. Another one may serve.
+    /// The node does not respond. A new backup from another node may succeed.
     Unreachable(Failure),
     Failed(Failure),
 }
@@ -50,9 +52,10 @@ impl From<Failure> for Broken {
     }
 }
 
-/// Copies what is missing. Returns the digests of all pieces, in their order.
+/// Copies the pieces that the destination lacks. Returns the digests of all pieces, in order.
 pub(super) async fn copy(client: &Client, place: &Place, work: &Work) -> Result<Vec<String>, Broken> {
-    // Pieces in a new folder are those of another command that chose the same name.
+    // Reuse pieces only when resuming. Any pieces in a new backup's folder come from another command that chose the
+    // same name.
     let files = match work.is_resumed {
         true => place.files(&work.name).await?,
         false => Vec::new(),
@@ -92,7 +95,7 @@ async fn copy_piece(source: &Source<'_>, place: &Place, work: &Work, piece: u64)
         sha256: expected,
     } = source.fetch(piece, SILENT_MAX).await?;
     if sha256(&bytes) != expected {
-        return Err(Failure::damaged(format!("piece {piece} was damaged on its way")).into());
+        return Err(Failure::damaged(format!("piece {piece} was damaged in transit")).into());
     }
     let (stored, digest) = match &work.cipher {
         Some((cipher, _)) => {
@@ -111,8 +114,8 @@ async fn copy_piece(source: &Source<'_>, place: &Place, work: &Work, piece: u64)
 pub(super) struct Source<'a> {
     client: &'a Client,
     held: &'a wire::Backup,
-    /// First attempts share it, and a repetition holds it alone. Parallel downloads may fill a slow line, or make a
-    /// load balancer avoid the node.
+    /// First attempts share this lock, and a retry holds it exclusively. Parallel downloads may saturate a slow
+    /// connection, or make a load balancer avoid the node.
     line: RwLock<()>,
 }
 
@@ -126,7 +129,8 @@ impl<'a> Source<'a> {
         Box::pin(self.client.backup_piece(self.held.node, &self.held.backup, piece)).await
     }
 
-    /// A node that is busy is asked again, and one that does not answer for as long as `silent_max`.
+    /// Downloads a piece. Retries for up to `BUSY_MAX` if the node is busy, and for up to `silent_max` if it does not
+    /// respond.
     pub(super) async fn fetch(&self, piece: u64, silent_max: Duration) -> Result<BackupPiece, Broken> {
         let shared = self.line.read().await;
         let mut answer = self.ask(piece).await;
@@ -150,7 +154,8 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Asks for a piece beyond the last one. The node refuses that cheaply, and counts the backup as in use.
+    /// Keeps the backup alive by periodically requesting a piece past the last one. The node refuses that cheaply, but
+    /// counts the backup as in use.
     async fn keep_alive(&self) -> Infallible {
         loop {
             tokio::time::sleep(KEEP_ALIVE_EVERY).await;

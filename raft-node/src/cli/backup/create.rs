@@ -1,4 +1,4 @@
-//! `quorate backup create`: begins a backup or resumes one, finishes it, and removes old ones.
+//! `quorate backup create`: starts or resumes a backup, completes it, and removes old backups.
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -17,47 +17,47 @@ use super::{Stored, clocks, parse_interval, schedule, size};
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-/// A node writes what it has in memory to its disk before it holds a state.
+/// The time-out for starting a backup. The node first has to flush its state from memory to disk.
 const BEGIN_WITHIN: Duration = Duration::from_secs(60);
-/// To tell the cluster of a backup that is whole.
+/// The time-out for recording a completed backup in the cluster.
 const TELL_WITHIN: Duration = Duration::from_secs(30);
-/// Nodes that restart in the middle of a backup, one after the other.
+/// The maximum number of attempts at one backup. It allows for several nodes restarting one after another.
 const ATTEMPTS: usize = 5;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Create {
     #[command(flatten)]
     stored: Stored,
-    /// Go on, and make one so often: 15m, 1h, 7d
+    /// Keep running, and make a backup at this interval, such as 15m, 1h or 7d
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     every: Option<Duration>,
-    /// For cron and other timers: they run this command so often. The nodes then show when the last backup was made, and an
-    /// alert tells if no more come. With `--every` they know it
+    /// The interval at which cron or another timer runs this command, such as 1d. The nodes then report the time of the
+    /// last backup in their metrics, so that an alert can fire if backups stop. Not needed with --every
     #[arg(long, value_name = "TIME", value_parser = parse_interval, conflicts_with = "every")]
     scheduled: Option<Duration>,
-    /// Keep the newest N whole backups of this cluster. An older one is removed after a newer one is whole. If one
-    /// cannot be read or removed, the command ends with 1
+    /// Keep the newest N complete backups of this cluster, and remove older ones once the new backup is complete. Exits
+    /// with 1 if a backup cannot be read or removed
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     keep: Option<u32>,
-    /// Copy what one node has, also without a majority: the newest writes may be missing
+    /// Back up one node's data even if the cluster has no majority. The newest writes may be missing
     #[arg(long)]
     local: bool,
 }
 
-/// A backup that was made.
+/// The summary of a completed backup.
 #[derive(Debug, Serialize)]
 pub(super) struct Made {
     backup: String,
     bytes: u64,
     pieces: u64,
     elapsed_ms: u64,
-    /// What else was asked for, and has failed.
+    /// Failures of the steps after the backup: recording it in the cluster, and removing old backups.
     #[serde(skip)]
     failures: Vec<Failure>,
 }
 
 impl Made {
-    /// Prints the backup. Fails unless all that was asked for is done.
+    /// Prints the summary. Returns an error if a step after the backup failed.
     pub(super) fn report(mut self, output: &Output) -> Result<(), Failure> {
         let printed = output.value(&self, || {
             let seconds = self.elapsed_ms as f64 / 1000.0;
@@ -92,18 +92,18 @@ impl Create {
     }
 }
 
-/// Makes backups in a place.
+/// Creates backups in one destination.
 pub(super) struct Maker {
     client: Client,
     pub(super) place: Place,
     key: Option<Key>,
     level: Level,
     keep: Option<u32>,
-    /// The place as it was named, and how often there is to be a new backup.
+    /// The destination as given on the command line, and the expected interval between backups.
     schedule: Option<(String, Duration)>,
 }
 
-/// `unfinished.json`.
+/// The contents of `unfinished.json`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Unfinished {
     pub(super) held: wire::Backup,
@@ -111,13 +111,13 @@ pub(super) struct Unfinished {
 }
 
 impl Maker {
-    /// Makes one backup, or ends one that was interrupted, and removes those that are too many.
+    /// Makes a new backup or completes an interrupted one, then removes old backups as `--keep` requires.
     pub(super) async fn make(&self, output: &Output) -> Result<Made, Failure> {
         let began = Instant::now();
-        // Teaches the client where each node is.
+        // This call also gives the client the address of each node.
         let cluster = self.client.cluster().await?;
-        let node = "each node that held the state gave it up before it was copied";
-        let mut why = Failure::unavailable(format!("{node}: look at their logs"));
+        let node = "in every attempt, the node discarded the backup before it was fully copied";
+        let mut why = Failure::unavailable(format!("{node}: check the nodes' logs"));
         for _ in 0..ATTEMPTS {
             let work = match self.unfinished(&cluster.cluster_id, output).await? {
                 Some(work) => work,
@@ -139,7 +139,7 @@ impl Maker {
                 Err(Broken::Gone) => self.discard(&work.name, output).await,
                 Err(Broken::Unreachable(failure)) => why = failure,
                 Err(Broken::Failed(failure)) => {
-                    return Err(failure.midway(format!("{} is unfinished: repeat the command to go on", work.name)));
+                    return Err(failure.midway(format!("{} is unfinished: repeat the command to resume", work.name)));
                 }
             }
         }
@@ -167,7 +167,7 @@ impl Maker {
         Ok(work)
     }
 
-    /// The newest one, if it was interrupted and its node still holds it.
+    /// Returns the newest backup if it can be resumed: it is unfinished, and its node still holds it.
     async fn unfinished(&self, cluster_id: &str, output: &Output) -> Result<Option<Work>, Failure> {
         let Some(name) = all(&self.place).await?.pop() else {
             return Ok(None);
@@ -192,7 +192,7 @@ impl Maker {
         if held.cluster_id != cluster_id || encryption.is_some() != self.key.is_some() {
             return Ok(None);
         }
-        // Another key: its pieces are of no use here.
+        // Pieces that were encrypted with another key cannot be reused.
         let Ok(cipher) = Cipher::open(&name, self.key.as_ref(), encryption.as_ref()) else {
             return Ok(None);
         };
@@ -209,7 +209,7 @@ impl Maker {
                 self.discard(&name, output).await;
                 Ok(None)
             }
-            // It stays: another `create` may reach the node.
+            // Keep the unfinished backup, because another `create` may be able to reach the node.
             Err(Broken::Unreachable(_)) => {
                 let node = held.node;
                 let why = format!("node {node}, which holds the unfinished {name}, does not answer");
@@ -220,7 +220,7 @@ impl Maker {
         }
     }
 
-    /// Removes what nobody can finish any more.
+    /// Removes an unfinished backup that cannot be resumed.
     async fn discard(&self, name: &str, output: &Output) {
         let discarded = async {
             // Another `create` may have finished it just now.
@@ -234,12 +234,12 @@ impl Maker {
         }
     }
 
-    /// From here on it is a whole backup.
+    /// Checks that all pieces are present, and writes the manifest. This makes the backup complete.
     async fn finish(&self, work: &Work, pieces: Vec<String>) -> Result<(), Failure> {
         let files = self.place.files(&work.name).await?;
         if let Some(piece) = missing(&files, &pieces) {
             return Err(Failure::conflict(format!(
-                "somebody has removed piece {piece} of {} while it was made: repeat the command",
+                "piece {piece} of {} was removed while the backup was in progress: repeat the command",
                 work.name
             )));
         }
@@ -253,16 +253,17 @@ impl Maker {
             .await
     }
 
-    /// The backup is whole whatever comes of this.
+    /// Removes `unfinished.json` and old backups. The new backup is complete even if this fails.
     async fn tidy_up(&self, work: &Work, output: &Output) -> Result<(), Failure> {
-        // Beside a manifest it means nothing, and a locked bucket may refuse to remove it.
+        // Ignore a failure: the file has no effect once the manifest exists, and a locked bucket may refuse to remove
+        // it.
         let _ = self.place.remove(&format!("{}/{UNFINISHED}", work.name)).await;
         let Some(keep) = self.keep else { return Ok(()) };
         let removed = remove_old(&self.place, &work.name, &work.held, keep, output).await;
-        removed.map_err(|failure| failure.midway(format!("{} is whole all the same", work.name)))
+        removed.map_err(|failure| failure.midway(format!("the new backup {} is complete", work.name)))
     }
 
-    /// Lets the nodes show that there is a new backup, if others are to follow.
+    /// Records a scheduled backup in the cluster, so that the nodes can report it in their metrics.
     async fn tell(&self, work: &Work) -> Result<(), Failure> {
         let Some((place, every)) = &self.schedule else {
             return Ok(());
@@ -275,12 +276,12 @@ impl Maker {
         let client = self.client.with_times(TELL_WITHIN, TELL_WITHIN / 4);
         let value = serde_json::to_value(&newest).expect("it is plain JSON");
         let told = client.put_data(&key_of(place), value).await;
-        let whole = format!("{} is whole, but the nodes do not show it", work.name);
+        let whole = format!("{} is complete, but the nodes' metrics do not show it", work.name);
         told.map(drop).map_err(|error| Failure::from(error).midway(whole))
     }
 }
 
-/// The first of these pieces, counted from 1, that is not among the files.
+/// Returns the number (from 1) of the first piece that is not among `files`.
 fn missing(files: &[String], digests: &[String]) -> Option<u64> {
     let files: HashSet<&str> = files.iter().map(String::as_str).collect();
     let mut pieces = (1..).zip(digests);
@@ -303,11 +304,12 @@ mod tests {
     use crate::cli::output::Format;
     use crate::cli::testing::{client, refusal, serve};
 
-    /// Node 1 says this when it is asked for a piece, and refuses to begin another backup. Node 2 is dead.
+    /// Starts a mock node 1, which responds to piece requests with this status and code, and refuses to start a new
+    /// backup. Node 2 is down.
     async fn node(status: u16, code: &'static str) -> String {
         let own = Arc::new(OnceLock::<String>::new());
         let url = own.clone();
-        // Nobody listens there any more.
+        // The listener is dropped at once, so connections to this port fail.
         let port = TcpListener::bind("127.0.0.1:0")
             .expect("a port")
             .local_addr()
@@ -344,7 +346,7 @@ mod tests {
         }
     }
 
-    /// Else one `create` would take the pieces of another away.
+    /// Otherwise one `create` could remove the pieces that another is still copying.
     #[tokio::test]
     async fn only_what_its_node_has_given_up_is_removed() {
         for (status, code, stays) in [(403, "forbidden", true), (404, "not_found", false)] {
@@ -363,7 +365,7 @@ mod tests {
         }
     }
 
-    /// It is not waited for, and what it holds stays.
+    /// The command does not wait for the dead node, and keeps that node's unfinished backup.
     #[tokio::test]
     async fn a_dead_node_with_an_unfinished_backup_does_not_delay_the_next_one() {
         let tmp = tempfile::tempdir().expect("a directory");
@@ -374,10 +376,10 @@ mod tests {
         let text = serde_json::to_vec(&unfinished).expect("it is plain JSON");
         let path = format!("quorate-20200101T000000Z/{UNFINISHED}");
         maker.place.put(&path, text.into()).await.expect("it is written");
-        // Node 1 refuses to begin another one: so it was asked.
+        // A refusal from node 1 proves that the command tried to start a new backup.
         let output = Output::new(Format::Json);
         let made = tokio::time::timeout(SILENT_MAX / 2, maker.make(&output));
-        let made = made.await.expect("nobody waits for node 2");
+        let made = made.await.expect("the command does not wait for node 2");
         assert!(matches!(made, Err(Failure::Client(Error::Refused(_)))), "{made:?}");
         assert!(maker.place.has(&path).await.expect("a place"));
     }

@@ -1,4 +1,4 @@
-//! Backups in a directory of this machine, or of what is mounted there.
+//! Stores backups in a local or mounted directory.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{ErrorKind, Write};
@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use crate::cli::exit::Failure;
 
-/// Of files that are being written.
+/// The suffix of files that are still being written.
 const PART: &str = ".part";
 
 #[derive(Clone)]
@@ -27,15 +27,16 @@ impl Directory {
         let path = self.root.join(path);
         let folder = path.parent().unwrap_or(&self.root);
         let write = || {
-            // A backup has every private room: only its owner may read it. Temporary files are made for him alone anyway.
+            // A backup contains every private room, so only its owner may read it. `tempfile` already creates files
+            // with mode 0600.
             DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-            // With a name of its own, because two processes may write the same piece.
+            // Use a unique temporary name, because two processes may write the same piece.
             let mut part = tempfile::Builder::new().prefix(".").suffix(PART).tempfile_in(folder)?;
             part.write_all(bytes)?;
             part.as_file().sync_all()?;
             part.persist(&path).map_err(|error| error.error)?;
             File::open(folder)?.sync_all()?;
-            // The folder itself may be new.
+            // Sync the root too, because the folder itself may be new.
             File::open(&self.root)?.sync_all()
         };
         write()
@@ -65,7 +66,7 @@ impl Directory {
         self.names(&self.root.join(folder), false)
     }
 
-    /// Those that are folders, or those that are none.
+    /// Lists the subdirectories of `dir` if `folders` is true, and its other entries otherwise.
     fn names(&self, dir: &Path, folders: bool) -> Result<Vec<String>, Failure> {
         let entries = match fs::read_dir(dir) {
             Ok(entries) => entries,

@@ -1,4 +1,5 @@
-//! One backup in its place: a folder named after the time, in which `manifest.json` comes last.
+//! Names, lists and reads stored backups. Each backup is a folder named after its time, and its `manifest.json` is
+//! written last.
 
 use std::collections::BTreeMap;
 
@@ -12,47 +13,49 @@ use super::place::Place;
 use crate::cli::exit::Failure;
 
 pub(super) const MANIFEST: &str = "manifest.json";
-/// There while the backup is being made: what it takes to go on with it.
+/// The file with the information needed to resume a backup. It exists while the backup is in progress.
 pub(super) const UNFINISHED: &str = "unfinished.json";
 const SHA256_BYTES: usize = 32;
 const NAME: &str = "quorate-%Y%m%dT%H%M%SZ";
 
-/// The name of a new backup of this time. It sorts after `last`, also if a clock was or is wrong: the names keep the
-/// order in which the backups were begun.
+/// Returns the name for a new backup taken at `time`. The name sorts after `last` even if a clock was or is wrong, so
+/// names always reflect the order in which backups were started.
 pub(super) fn name_after(last: Option<&str>, time: Timestamp) -> String {
     let next = last.and_then(|last| time_of(last)?.checked_add(SignedDuration::from_secs(1)).ok());
     next.map_or(time, |next| next.max(time)).strftime(NAME).to_string()
 }
 
-/// None: it is no backup's name.
+/// Returns the time in a backup's name, or `None` if `name` is not a backup name.
 pub(super) fn time_of(name: &str) -> Option<Timestamp> {
     let time = DateTime::strptime(NAME, name).ok()?;
     Some(time.to_zoned(TimeZone::UTC).ok()?.timestamp())
 }
 
-/// Counted from 1. With the digest, so that what is there already is known by its name.
+/// Returns the file name of a piece, numbered from 1. The name includes the digest, so a listing is enough to resume a
+/// backup.
 pub(super) fn piece_name(piece: u64, sha256: &str) -> String {
     format!("piece-{piece:06}-{sha256}")
 }
 
-/// None: it is no piece, or one that was not written to its end.
+/// Returns the number and digest in a piece's file name. Returns `None` for other files, including partly written
+/// pieces.
 pub(super) fn parse_piece(name: &str) -> Option<(u64, String)> {
     let (piece, sha256) = name.strip_prefix("piece-")?.split_once('-')?;
     unhex(sha256).filter(|digest| digest.len() == SHA256_BYTES)?;
     Some((piece.parse().ok()?, sha256.to_owned()))
 }
 
-/// The names of all backups, sorted, whole or not.
+/// Returns the sorted names of all backups, including incomplete ones.
 pub(super) async fn all(place: &Place) -> Result<Vec<String>, Failure> {
     let mut names = place.folders().await?;
     names.retain(|name| time_of(name).is_some());
     Ok(names)
 }
 
-/// The names of all backups, the newest last, whole or not.
+/// Returns the names of all backups from oldest to newest, including incomplete ones.
 ///
-/// Under an escaped prefix, release c424683 did not see the earlier names. A wrong clock may have left those out of
-/// order, so there the positions order the backups of each cluster.
+/// Release c424683 did not see earlier backups under an escaped prefix, so a wrong clock may have left those names out
+/// of order. Such backups are ordered by their positions instead, separately for each cluster.
 pub(super) async fn in_order(place: &Place) -> Result<Vec<String>, Failure> {
     let mut names = all(place).await?;
     let mut clusters = BTreeMap::<String, Vec<_>>::new();
@@ -72,7 +75,7 @@ pub(super) async fn in_order(place: &Place) -> Result<Vec<String>, Failure> {
     Ok(names)
 }
 
-/// When the newest backup that is known to be whole was taken.
+/// Returns the time of the newest backup that is known to be complete.
 pub(super) async fn newest_taken_at(place: &Place) -> Result<Option<Timestamp>, Failure> {
     for name in in_order(place).await?.into_iter().rev() {
         if let State::Whole(manifest) = state_of(place, &name).await? {
@@ -82,17 +85,18 @@ pub(super) async fn newest_taken_at(place: &Place) -> Result<Option<Timestamp>, 
     Ok(None)
 }
 
-/// What the manifest of a backup says about it.
+/// The state of a backup, judged by its manifest.
 pub(super) enum State {
     Whole(Box<Manifest>),
     /// There is no manifest.
     Unfinished,
     Damaged(Failure),
-    /// The place does not hand the manifest out, for example from an archive.
+    /// The destination does not return the manifest, for example because it is in archival storage.
     Unreadable(Failure),
 }
 
-/// Fails only if the whole place is out of reach, so that one backup does not hide the others.
+/// Returns the state of a backup. Fails only if the entire destination is unreachable, so that one bad backup does not
+/// hide the others.
 pub(super) async fn state_of(place: &Place, name: &str) -> Result<State, Failure> {
     Ok(match place.get(&format!("{name}/{MANIFEST}")).await {
         Ok(Some(text)) => Manifest::parse(name, &text).map_or_else(State::Damaged, |whole| State::Whole(whole.into())),
@@ -101,7 +105,7 @@ pub(super) async fn state_of(place: &Place, name: &str) -> Result<State, Failure
     })
 }
 
-/// A whole backup that is open for reading.
+/// A complete backup that is open for reading.
 pub(super) struct Folder<'a> {
     pub(super) name: String,
     pub(super) manifest: Manifest,
@@ -110,7 +114,7 @@ pub(super) struct Folder<'a> {
 }
 
 impl<'a> Folder<'a> {
-    /// The one of this name, or the newest whole one.
+    /// Opens the backup called `name`, or the newest complete backup if `name` is `None`.
     pub(super) async fn open(place: &'a Place, key: Option<&Key>, name: Option<&str>) -> Result<Self, Failure> {
         let names = match name {
             Some(name) => vec![name.trim_end_matches('/').to_owned()],
@@ -133,8 +137,8 @@ impl<'a> Folder<'a> {
             });
         }
         Err(Failure::not_found(match name {
-            Some(name) => format!("there is no whole backup {name}"),
-            None => "there is no whole backup in this place".to_owned(),
+            Some(name) => format!("there is no complete backup {name}"),
+            None => "there is no complete backup in this directory or bucket".to_owned(),
         }))
     }
 
@@ -142,28 +146,28 @@ impl<'a> Folder<'a> {
         self.manifest.pieces.len() as u64
     }
 
-    /// How many pieces have a part of the state.
+    /// Returns the number of pieces that contain part of the state, as opposed to only uploaded files.
     pub(super) fn state_pieces(&self) -> Result<u64, Failure> {
         let Manifest { bytes, piece_bytes, .. } = self.manifest;
         let state_bytes = self.manifest.state_bytes();
         if piece_bytes == 0 || bytes.div_ceil(piece_bytes) != self.pieces() || state_bytes > bytes {
             let name = &self.name;
             return Err(Failure::damaged(format!(
-                "the manifest of {name} does not fit together"
+                "the manifest of {name} has inconsistent sizes"
             )));
         }
         Ok(state_bytes.div_ceil(piece_bytes))
     }
 
-    /// The digest of a piece as it is stored.
+    /// Returns the expected digest of a piece's stored bytes.
     fn expected(&self, piece: u64) -> &str {
         &self.manifest.pieces[usize::try_from(piece - 1).expect("a piece of this backup")]
     }
 
-    /// Reads a piece, counted from 1, checks it and decrypts it.
+    /// Reads, verifies and decrypts a piece. Pieces are numbered from 1.
     pub(super) async fn piece(&self, piece: u64) -> Result<Vec<u8>, Failure> {
         let (name, expected) = (&self.name, self.expected(piece));
-        let damaged = |why: &str| Failure::damaged(format!("piece {piece} of {name} {why}: take another backup"));
+        let damaged = |why: &str| Failure::damaged(format!("piece {piece} of {name} {why}: use another backup"));
         let path = format!("{name}/{}", piece_name(piece, expected));
         let bytes = self.place.get(&path).await?.ok_or_else(|| damaged("is missing"))?;
         if sha256(&bytes) != expected {
@@ -172,15 +176,15 @@ impl<'a> Folder<'a> {
         match &self.cipher {
             Some(cipher) => cipher
                 .unseal(piece, piece == self.pieces(), &bytes)
-                .ok_or_else(|| damaged("is not what was encrypted")),
+                .ok_or_else(|| damaged("cannot be decrypted")),
             None => Ok(bytes.into()),
         }
     }
 
-    /// Whether these are the bytes of the piece.
+    /// Returns whether `bytes` are the unencrypted contents of this piece.
     pub(super) fn is_piece(&self, piece: u64, bytes: &[u8]) -> bool {
         let stored = match &self.cipher {
-            // The same piece is always sealed to the same bytes.
+            // Encrypting the same piece always gives the same bytes.
             Some(cipher) => sha256(&cipher.seal(piece, piece == self.pieces(), bytes)),
             None => sha256(bytes),
         };

@@ -1,4 +1,4 @@
-//! Lets a command clean up after itself when a signal ends it.
+//! Lets a command clean up when a signal interrupts it.
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -6,18 +6,19 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::cli::exit::Failure;
 
-/// Those that end a command, as the system counts them.
+/// The signals that interrupt a command, with their numbers.
 const ENDING: [(u8, SignalKind); 3] = [
     (1, SignalKind::hangup()),
     (2, SignalKind::interrupt()),
     (15, SignalKind::terminate()),
 ];
 
-/// Does the work to its end. If a signal comes first, the work is dropped where it waits, with all that it holds.
+/// Runs `work` to completion. If a signal arrives first, drops `work` at its current await point, which runs its
+/// destructors.
 pub(super) async fn or_interrupted<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let mut interrupted = FuturesUnordered::new();
     for (number, kind) in ENDING {
-        // Such as by `nohup`.
+        // Skip signals that the process was told to ignore, for example by `nohup`.
         if !is_ignored(number) {
             let mut signals = signal(kind).map_err(Failure::local)?;
             interrupted.push(async move {
@@ -28,7 +29,7 @@ pub(super) async fn or_interrupted<T>(work: impl Future<Output = Result<T, Failu
     }
     tokio::select! {
         done = work => done,
-        // As shells write it.
+        // By shell convention, the exit code is 128 plus the signal number.
         Some(number) = interrupted.next() => Err(Failure::Exit(128 + number)),
     }
 }

@@ -1,4 +1,4 @@
-//! `quorate backup list`.
+//! `quorate backup list`: prints the backups in a destination, and the state of each.
 
 use serde::Serialize;
 
@@ -10,7 +10,7 @@ use crate::cli::output::Output;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct List {
-    /// A directory, or s3://BUCKET/PREFIX
+    /// Where the backups are stored: a directory, or s3://BUCKET/PREFIX
     place: String,
 }
 
@@ -40,7 +40,7 @@ impl List {
         for name in in_order(&place).await? {
             let (state, manifest) = match state_of(&place, &name).await? {
                 State::Whole(manifest) => ("whole", Some(*manifest)),
-                // Some stores go on naming a folder from which everything was removed.
+                // Some stores still list a folder after all its files were removed.
                 State::Unfinished if place.files(&name).await?.is_empty() => continue,
                 State::Unfinished => ("unfinished", None),
                 State::Damaged(_) => ("damaged", None),

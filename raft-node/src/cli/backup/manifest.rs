@@ -1,5 +1,6 @@
-//! `manifest.json`: what a backup is, what it consists of, and the digests of all of it. It is plain JSON. Its last line
-//! is the SHA-256 of the text before it, and with a key the line before that is a mark that only the key can make.
+//! Reads and writes `manifest.json`, which describes a backup and lists the digests of its pieces. The file is plain
+//! JSON. Its last field, `checksum`, is the SHA-256 of the text before it. In an encrypted backup, the field before
+//! that is `mark`, an authentication tag that cannot be computed without the key.
 
 use quorate_client::wire::{self, BackupFile};
 use quorate_state_machine::Position;
@@ -10,14 +11,14 @@ use sha2::{Digest, Sha256};
 use super::cipher::{Cipher, Encryption};
 use crate::cli::exit::Failure;
 
-/// The form of the manifest and of the pieces.
+/// The format version of the manifest and the pieces.
 const VERSION: u32 = 1;
 const CHECKSUM: &str = ",\n  \"checksum\": \"";
 const MARK: &str = ",\n  \"mark\": \"";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Manifest {
-    /// First, so that older programs can say that this is too new.
+    /// The format version. It comes first, so that older programs can report that the backup is too new.
     pub(super) version: u32,
     pub(super) taken_at: String,
     pub(super) cluster_id: String,
@@ -28,7 +29,7 @@ pub(super) struct Manifest {
     pub(super) files: Vec<BackupFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) encryption: Option<Encryption>,
-    /// The SHA-256 of each as it is stored, in their order.
+    /// The SHA-256 of each piece's stored bytes, in order.
     pub(super) pieces: Vec<String>,
 }
 
@@ -48,13 +49,13 @@ impl Manifest {
         }
     }
 
-    /// How far the backup reaches into its cluster's history: the epoch and the revision.
+    /// Returns the epoch and the revision of the backup, which show how much of the cluster's history it contains.
     pub(super) fn reach(&self) -> Option<(u32, u64)> {
         let position: Position = self.position.parse().ok()?;
         Some((position.epoch.0, position.revision.0))
     }
 
-    /// The files of the state. They come before the contents of users' files.
+    /// Returns the files of the state database. In a backup they precede the uploaded files.
     pub(super) fn state_files(&self) -> impl Iterator<Item = &BackupFile> {
         self.files.iter().take_while(|file| file.name != archive::NAME)
     }
@@ -77,7 +78,7 @@ impl Manifest {
         format!("{text}{CHECKSUM}{checksum}\"\n}}\n")
     }
 
-    /// Checks the text, but not its mark. `name` is for messages.
+    /// Parses a manifest and verifies its checksum, but not its authentication tag. `name` is used in error messages.
     pub(super) fn parse(name: &str, text: &[u8]) -> Result<Self, Failure> {
         let damaged = |why: &str| Failure::damaged(format!("the manifest of {name} is damaged: {why}"));
         let text = std::str::from_utf8(text).map_err(|_| damaged("it is not UTF-8"))?;
@@ -94,13 +95,13 @@ impl Manifest {
         let Versioned { version } = serde_json::from_str(text).map_err(|error| damaged(&error.to_string()))?;
         if version > VERSION {
             return Err(Failure::Usage(format!(
-                "{name} has version {version}, this program reads up to version {VERSION}: use a newer one"
+                "{name} has format version {version}, but this program reads only up to {VERSION}: use a newer one"
             )));
         }
         serde_json::from_str(text).map_err(|error| damaged(&error.to_string()))
     }
 
-    /// Whether who wrote the manifest had the key.
+    /// Verifies the authentication tag, which proves that the manifest's author had the key.
     pub(super) fn check_mark(name: &str, text: &[u8], cipher: &Cipher) -> Result<(), Failure> {
         let text = String::from_utf8_lossy(text);
         let marked = text.rsplit_once(CHECKSUM).and_then(|(body, _)| body.rsplit_once(MARK));
@@ -156,9 +157,9 @@ mod tests {
     #[test]
     fn it_is_json_and_any_flipped_bit_is_noticed() {
         let text = manifest().to_text(None);
-        let value: serde_json::Value = serde_json::from_str(&text).expect("a test");
+        let value: serde_json::Value = serde_json::from_str(&text).expect("valid JSON");
         assert_eq!((&value["version"], &value["bytes"]), (&1.into(), &5.into()));
-        assert_eq!(Manifest::parse("b", text.as_bytes()).expect("a test"), manifest());
+        assert_eq!(Manifest::parse("b", text.as_bytes()).expect("valid"), manifest());
         for bit in 0..text.len() * 8 {
             let mut bad = text.clone().into_bytes();
             bad[bit / 8] ^= 1 << (bit % 8);

@@ -1,7 +1,7 @@
-//! `quorate backup …`: copies of the whole store, kept in a directory or a bucket.
+//! `quorate backup …`: creates, verifies and restores copies of the whole store, in a directory or a bucket.
 //!
-//! A backup is a folder: pieces, whose names have their digests, and at last `manifest.json`. Without that it is
-//! unfinished, and is never taken for a whole one.
+//! A backup is a folder of pieces, each with its digest in its name, and a `manifest.json` that is written last. A
+//! backup without a manifest is unfinished, and is never treated as complete.
 
 mod answer;
 mod attachments;
@@ -42,55 +42,58 @@ use super::exit::Failure;
 use super::output::Output;
 
 const EXAMPLES: &str = "\
-PLACE is a directory, or s3://BUCKET/PREFIX. For S3 and what speaks like it, set AWS_ACCESS_KEY_ID,
-AWS_SECRET_ACCESS_KEY, AWS_REGION, and AWS_ENDPOINT_URL where it is not Amazon's.
+PLACE is where the backups are stored: a directory, or s3://BUCKET/PREFIX. For a bucket, set
+AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. For an S3-compatible store other than
+Amazon's, also set AWS_ENDPOINT_URL.
 
 Examples:
-  quorate backup create /backup                        the cluster serves meanwhile
+  quorate backup create /backup                        back up once, while the cluster runs
   quorate backup create s3://backups/chat --key-file /etc/quorate/backup-key --every 1h --keep 48
   quorate backup create /backup --keep 7 --scheduled 1d      from cron, once a day
-  quorate backup verify /backup                        reads every byte of the newest one
+  quorate backup verify /backup                        check the newest backup for damage
   quorate backup list /backup
   quorate backup restore /backup --data-dir /var/lib/quorate
   quorate backup restore /backup --room lobby --to lobby-restored
 
-A key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
-Keep a copy of it elsewhere: without it nobody can read the backups.";
+To create a key for --key-file: (umask 077; openssl rand -hex 32 > /etc/quorate/backup-key)
+Keep a copy of the key elsewhere. Without it, the backups cannot be read.";
 
 const RESTORE_HELP: &str = "\
-A restored backup begins a new cluster of any size:
+A restored backup starts a new cluster, which may have any number of nodes:
   1. Stop all nodes, and move their data directories away.
-  2. On one machine: quorate backup restore PLACE --data-dir DIR
-  3. Start all nodes with the same --initial-cluster, the others with empty directories. They get
-     the data from the first. Any node that was started otherwise is named in the log.
-All sessions and locks have ended: people sign in again. Clients that kept a position begin anew.
+  2. On one machine, run: quorate backup restore PLACE --data-dir DIR
+  3. Start all nodes with the same --initial-cluster. Give the other nodes empty data directories;
+     they copy the data from the restored node. Its log names any node that was started wrongly.
+All sessions and locks end, so users must sign in again. Clients must discard their saved positions
+and reload their rooms.
 
-With --room one room comes back into a running cluster, with its title, who may join, the members who
-still exist, and its messages with authors and times. Reactions, receipts, pins, bans, earlier texts and
-the room's retention do not. Interrupted, it goes on when repeated.";
+With --room, one room is restored into a running cluster. This restores its title, its join rule,
+the members who still exist, and its messages with their authors and times. It does not restore
+reactions, receipts, pins, bans, earlier texts of edited messages, or the room's retention setting.
+If the restore is interrupted, run the same command again to resume it.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Backup {
-    /// Copy the store while it serves; interrupted, it goes on where it was
+    /// Back up a running cluster. If the backup is interrupted, run the command again to resume it
     Create(create::Create),
-    /// Read every byte of a backup and compare it with its digests
+    /// Check a backup for damage by reading all of it and verifying its checksums
     Verify(check::Verify),
-    /// List the backups in a place, the newest last
+    /// List the backups in a directory or bucket, oldest first
     List(list::List),
-    /// Fill a data directory with which a new cluster begins, or bring one room back
+    /// Restore a backup into a data directory for a new cluster, or restore one room into a running cluster
     #[command(after_help = RESTORE_HELP)]
     Restore(restore::Restore),
-    /// Expect no more backups in a place: nodes do not show it any longer, and no alert misses them
+    /// Tell the cluster that scheduled backups to PLACE have ended, so that no alert reports them as missing
     Unschedule(unschedule::Unschedule),
 }
 
-/// Where backups are, and what they are encrypted with.
+/// The location of the backups, and their encryption key.
 #[derive(Debug, clap::Args)]
 struct Stored {
-    /// A directory, or s3://BUCKET/PREFIX
+    /// Where the backups are stored: a directory, or s3://BUCKET/PREFIX
     place: String,
-    /// Holds the key that the backups are encrypted with: 64 hexadecimal digits
+    /// The file with the key that encrypts and decrypts the backups: 64 hexadecimal digits
     #[arg(long, env = "QUORATE_BACKUP_KEY_FILE", value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
@@ -119,8 +122,9 @@ fn now_us() -> u64 {
     u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// The time at which a new cluster begins with data that was last written at `written_ms`: now. A wrong clock does not
-/// stop that, because the new cluster's ids are larger than all in the data whatever this time is.
+/// Returns the start time for a new cluster, which is the current time. Warns if the data's last write, at
+/// `written_ms`, is in the future. A wrong clock is not an error, because the new cluster's ids are larger than all ids
+/// in the data regardless of this time.
 pub(super) fn begins_us(written_ms: u64, output: &Output) -> u64 {
     let now_us = now_us();
     let ahead_s = written_ms.saturating_sub(now_us / 1000) / 1000;
@@ -134,7 +138,7 @@ pub(super) fn begins_us(written_ms: u64, output: &Output) -> u64 {
     now_us
 }
 
-/// `90s`, `15m`, `1h`, `7d`.
+/// Parses an interval such as `90s`, `15m`, `1h` or `7d`.
 fn parse_interval(text: &str) -> Result<Duration, String> {
     let wrong = || "expected a time such as 15m, 1h or 7d, from a second to a year".to_owned();
     let (number, unit) = text.split_at_checked(text.len().saturating_sub(1)).ok_or_else(wrong)?;
@@ -153,7 +157,7 @@ fn parse_interval(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// `1.5 GiB`.
+/// Formats a size for people, such as `1.5 GiB`.
 pub(super) fn size(bytes: u64) -> String {
     let mut value = bytes as f64;
     for unit in ["bytes", "KiB", "MiB", "GiB"] {
@@ -168,7 +172,7 @@ pub(super) fn size(bytes: u64) -> String {
     format!("{value:.1} TiB")
 }
 
-/// What a node says of a backup that it holds.
+/// Returns a node's description of a backup that it holds, for tests.
 #[cfg(test)]
 fn held(cluster_id: &str) -> quorate_client::wire::Backup {
     quorate_client::wire::Backup {

@@ -1,4 +1,4 @@
-//! What an unpacked backup says of one room: how it was, who was in it, and its messages as JSON lines.
+//! Reads one room from an unpacked backup: its settings, its members, and its messages as JSON lines.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use super::attachments::Attachments;
 use super::authors::Authors;
 
-/// The contract's largest page.
+/// The largest page size that the API allows.
 const PAGE: u32 = 500;
-/// Read in one go, within some tenths of a second.
+/// The number of pages read in one call, which takes a few tenths of a second.
 const PAGES_AT_ONCE: usize = 100;
 
 pub(super) struct OldRoom {
@@ -37,14 +37,15 @@ impl OldMember {
     }
 }
 
-/// Whether a user of the running cluster is this one of the backup. A name may have gone to somebody else, and other clusters
-/// count their users from 1, too.
+/// Returns whether a user of the running cluster is the backup's user with this id and creation time. The name is not
+/// enough, because it may have been reused. The id is not enough, because every cluster numbers its users from 1.
 pub(super) fn is_same(user: &wire::User, id: u64, created_at_ms: u64) -> bool {
     let created_at = user.created_at.parse::<Timestamp>().ok();
     user.id == id && created_at.and_then(|time| u64::try_from(time.as_millisecond()).ok()) == Some(created_at_ms)
 }
 
-/// Of those who were users then; at most as many as the contract has for one question.
+/// Returns the creation time of each of these users that exists in the backup. `ids` must be within the API's limit for
+/// one lookup.
 pub(super) fn created_at_ms(view: &dyn View, ids: &[u64]) -> anyhow::Result<BTreeMap<u64, u64>> {
     let named = FindUsers {
         names: Vec::new(),
@@ -55,7 +56,7 @@ pub(super) fn created_at_ms(view: &dyn View, ids: &[u64]) -> anyhow::Result<BTre
 }
 
 impl OldRoom {
-    /// None: there is no such room.
+    /// Reads a room and its members. Returns `None` if there is no such room.
     pub(super) fn read(view: &dyn View, name: &str) -> anyhow::Result<Option<Self>> {
         let Ok(room) = ask(view, GetRoom { room: name.to_owned() })? else {
             return Ok(None);
@@ -89,7 +90,8 @@ impl OldRoom {
     }
 }
 
-/// Writes some of the messages behind `last`. Returns the last one that it wrote. None: there are no more.
+/// Writes the next pages of messages after `last` as JSON lines. Returns the seq to continue after, or `None` if no
+/// messages remain.
 pub(super) fn write_some(
     view: &dyn View,
     name: &str,
@@ -129,10 +131,10 @@ fn ask<Q: Ask>(view: &dyn View, question: Q) -> Result<Result<Q::Answer, Code>, 
 }
 
 fn refused(code: Code) -> anyhow::Error {
-    anyhow::anyhow!("the backup does not answer: {code:?}")
+    anyhow::anyhow!("failed to query the backup: {code:?}")
 }
 
-/// As `quorate export` writes it, as far as an import reads it.
+/// Returns a message in the format of `quorate export`, with only the fields that an import reads.
 fn line(message: &Message, sender: String, file_ids: Vec<String>) -> anyhow::Result<Value> {
     let time = |ms: u64| anyhow::Ok(format!("{:.3}", Timestamp::from_millisecond(i64::try_from(ms)?)?));
     let mut line = json!({

@@ -1,4 +1,4 @@
-//! Where backups are kept: folders of files, in a directory or a bucket.
+//! The destination of backups: one interface to folders of files in either a directory or a bucket.
 
 use bytes::Bytes;
 
@@ -13,16 +13,16 @@ pub(super) enum Place {
 }
 
 impl Place {
-    /// A path, `file://PATH` or `s3://BUCKET/PREFIX`. Looks at nothing yet.
+    /// Parses a path, `file://PATH` or `s3://BUCKET/PREFIX`. Does not access the destination.
     pub(super) fn parse(text: &str, output: &Output) -> Result<Self, Failure> {
         if text.trim().is_empty() || text == "file://" {
-            return Err(Failure::Usage("the place for backups is empty".into()));
+            return Err(Failure::Usage("PLACE is empty: give a directory or s3://BUCKET/PREFIX".into()));
         }
         match text.split_once("://") {
             Some(("s3", rest)) => Ok(Self::Bucket(Box::new(Bucket::parse(rest, output)?))),
             Some(("file", path)) => Ok(Self::Directory(Directory::new(path))),
             Some((scheme, _)) => Err(Failure::Usage(format!(
-                "{scheme}:// is no place for backups: name a directory, or s3://BUCKET/PREFIX"
+                "{scheme}:// is not supported for backups: give a directory or s3://BUCKET/PREFIX"
             ))),
             // A backup that was meant for a bucket must not end up in a directory called `s3:`.
             None if text.starts_with("s3:") => Err(Failure::Usage("expected s3://BUCKET/PREFIX".into())),
@@ -30,11 +30,11 @@ impl Place {
         }
     }
 
-    /// Stores a whole file or nothing.
+    /// Writes a file atomically.
     pub(super) async fn put(&self, path: &str, bytes: Bytes) -> Result<(), Failure> {
         match self {
             Place::Directory(directory) => {
-                // A slow mount must not stop the downloads from the node.
+                // Write on a blocking thread, so that a slow mount does not stall the downloads from the node.
                 let (directory, path) = (directory.clone(), path.to_owned());
                 let put = tokio::task::spawn_blocking(move || directory.put(&path, &bytes));
                 put.await.map_err(Failure::local)?
@@ -43,7 +43,7 @@ impl Place {
         }
     }
 
-    /// None: there is no such file.
+    /// Reads a file. Returns `None` if it does not exist.
     pub(super) async fn get(&self, path: &str) -> Result<Option<Bytes>, Failure> {
         match self {
             Place::Directory(directory) => directory.get(path),
@@ -58,7 +58,7 @@ impl Place {
         }
     }
 
-    /// The names of all folders.
+    /// Returns the sorted names of all folders.
     pub(super) async fn folders(&self) -> Result<Vec<String>, Failure> {
         let mut folders = match self {
             Place::Directory(directory) => directory.folders()?,
@@ -68,12 +68,12 @@ impl Place {
         Ok(folders)
     }
 
-    /// Whether [`Place::folders`] found this one under the escaped prefix of a bucket.
+    /// Returns whether [`Place::folders`] found this folder under the escaped prefix of a bucket.
     pub(super) fn is_escaped(&self, folder: &str) -> bool {
         matches!(self, Place::Bucket(bucket) if bucket.is_escaped(folder))
     }
 
-    /// The names of the files in a folder.
+    /// Returns the names of the files in a folder.
     pub(super) async fn files(&self, folder: &str) -> Result<Vec<String>, Failure> {
         match self {
             Place::Directory(directory) => directory.files(folder),
@@ -81,7 +81,7 @@ impl Place {
         }
     }
 
-    /// A missing file is fine.
+    /// Removes a file. A missing file is not an error.
     pub(super) async fn remove(&self, path: &str) -> Result<(), Failure> {
         match self {
             Place::Directory(directory) => directory.remove(path),
@@ -89,8 +89,9 @@ impl Place {
         }
     }
 
-    /// Hands back a failure that concerns one backup, and fails if the whole place is out of reach. A caller that goes
-    /// on with the next backup would else wait for the store once for each.
+    /// Returns `Ok(failure)` if the failure affects only one backup, and an error if the entire destination is
+    /// unreachable. Without this check, a caller that continues with the next backup would repeat the full wait for
+    /// each one.
     pub(super) async fn unless_down(&self, failure: Failure) -> Result<Failure, Failure> {
         if is_outage(&failure) {
             self.folders().await?;
@@ -98,14 +99,15 @@ impl Place {
         Ok(failure)
     }
 
-    /// Removes a folder: `first` before all else, so that what is left of it does not look whole.
+    /// Removes a folder. The file `first` is removed before the others, so that a partly removed backup does not look
+    /// complete.
     pub(super) async fn remove_folder(&self, folder: &str, first: &str) -> Result<(), Failure> {
         let first = format!("{folder}/{first}");
         self.remove(&first).await?;
-        // Without its other files, a backup that keeps this one would be damaged.
+        // Stop if `first` survived. Removing the other files would leave a damaged backup that looks complete.
         if self.has(&first).await? {
             return Err(Failure::conflict(format!(
-                "{first} is still there after it was removed"
+                "{first} still exists after it was removed"
             )));
         }
         for file in self.files(folder).await? {
@@ -118,7 +120,7 @@ impl Place {
     }
 }
 
-/// Whether a request to a bucket was given up after a failure that may pass.
+/// Returns whether a bucket request failed with a transient error and ran out of retries.
 pub(super) fn is_outage(failure: &Failure) -> bool {
     matches!(failure, Failure::No(503, ..))
 }

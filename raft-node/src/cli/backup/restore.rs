@@ -1,4 +1,4 @@
-//! `quorate backup restore`: a data directory with which a new cluster begins, or one room for a running one.
+//! `quorate backup restore`: restores a data directory for a new cluster, or one room into a running cluster.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -24,18 +24,19 @@ use crate::cli::progress::Progress;
 pub(crate) struct Restore {
     #[command(flatten)]
     stored: Stored,
-    /// As `list` shows it [default: the newest whole one]
+    /// The name of the backup, as shown by `backup list` [default: the newest complete backup]
     backup: Option<String>,
-    /// The directory to fill; it is made if it is missing
+    /// The data directory to restore into. It is created if it does not exist
     #[arg(long, value_name = "DIR", required_unless_present = "room", conflicts_with = "room")]
     data_dir: Option<PathBuf>,
-    /// Bring only this room back, into the running cluster
+    /// Restore only this room, into the running cluster
     #[arg(long, value_name = "ROOM")]
     room: Option<String>,
-    /// What the room is called from now on [default: its name, if no room has it]
+    /// The name for the restored room. No existing room may have this name [default: its original name]
     #[arg(long, value_name = "NAME", requires = "room")]
     to: Option<String>,
-    /// Where the backup is unpacked to look for the room; it needs as much space as the backup [default: the system's temporary directory]
+    /// The directory in which the backup is temporarily unpacked for --room. It needs as much free space as the
+    /// backup's size [default: the system's temporary directory]
     #[arg(long, value_name = "DIR", requires = "room")]
     work_dir: Option<PathBuf>,
 }
@@ -56,7 +57,7 @@ impl Restore {
         let folder = Folder::open(&place, key.as_ref(), self.backup.as_deref()).await?;
         if folder.manifest.cluster_version > VERSION_MAX {
             return Err(Failure::Usage(format!(
-                "{} is of a cluster of version {}, this program knows up to {VERSION_MAX}: use a newer one",
+                "{} has cluster version {}, but this program supports only up to {VERSION_MAX}: use a newer one",
                 folder.name, folder.manifest.cluster_version
             )));
         }
@@ -64,7 +65,7 @@ impl Restore {
             let work_dir = self.work_dir.unwrap_or_else(std::env::temp_dir);
             return room::restore(&client, &folder, &work_dir, room, self.to.as_deref(), output).await;
         }
-        let dir = self.data_dir.expect("clap asks for it");
+        let dir = self.data_dir.expect("clap requires --data-dir without --room");
         let contents = fill(&folder, &dir, output).await?;
         let restored = Restored {
             backup: folder.name.clone(),
@@ -87,7 +88,7 @@ impl Restore {
     }
 }
 
-/// What an operator does with a directory from which a new cluster begins.
+/// Returns the instructions for starting a new cluster from the data directory `dir`.
 pub(in crate::cli) fn next_steps(dir: &str) -> String {
     format!(
         "Now start this node with --data-dir {dir}, and the others the same way with empty data directories.\nThey get \
@@ -109,7 +110,8 @@ async fn fill(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<Counte
     begin_state(&seed.state_dir(), &checkpoint).map_err(Failure::local)?;
     let on_fatal = Arc::new(|reason: String| tracing::error!(%reason, "the restored state has failed"));
     let state = RocksState::open(&seed.state_dir(), StateOptions::default(), on_fatal).map_err(Failure::local)?;
-    // Reads every row, with the database's own checksums: what was damaged before the backup is found now.
+    // Hashing reads every row and verifies the database's own checksums. This detects damage from before the backup was
+    // taken.
     state.state_hash().map_err(Failure::local)?;
     begin_new_life(&state, begins_us).map_err(Failure::Local)?;
     drop(state);
@@ -118,7 +120,7 @@ async fn fill(folder: &Folder<'_>, dir: &Path, output: &Output) -> Result<Counte
     Ok(counted)
 }
 
-/// Makes the files of the backup's state in `dir`. What is there of an earlier attempt is kept if it is right.
+/// Unpacks the backup's state files into `dir`. Pieces from an earlier attempt are kept if their digests match.
 pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failure> {
     let manifest = &folder.manifest;
     let files = manifest.state_files().map(|file| FileEntry {
@@ -135,18 +137,19 @@ pub(super) async fn unpack(folder: &Folder<'_>, dir: &Path) -> Result<(), Failur
             .is_some_and(|bytes| folder.is_piece(piece, &bytes));
         if !is_there {
             let mut bytes = folder.piece(piece).await?;
-            // In the last one the contents begin.
+            // The last piece of the state also contains the start of the uploaded files. Cut that off.
             bytes.truncate(pieces.bytes_of(piece - 1) as usize);
             writer.write(piece - 1, &bytes).map_err(Failure::local)?;
         }
         progress.at((piece * manifest.piece_bytes).min(manifest.bytes) >> 20);
-        // A signal is noticed here.
+        // Yield, so that a signal can interrupt the command here.
         tokio::task::yield_now().await;
     }
     writer.finish().map_err(Failure::local)
 }
 
-/// Root often restores for a service that runs as somebody else, to whom the directory belongs: then the files do too.
+/// If running as root, gives everything in `dir` to the owner of `dir`. Root often restores for a service that runs as
+/// another user.
 pub(in crate::cli) fn give_to_owner(dir: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::{MetadataExt, chown};
     let owner = std::fs::metadata(dir)?;

@@ -1,4 +1,5 @@
-//! Which backups go when a newer one is whole. The order of backups decides that, and no clock does.
+//! Removes old backups once a newer one is complete. Which complete backups are old depends on their order, not on any
+//! clock.
 
 use jiff::{SignedDuration, Timestamp};
 use quorate_client::wire;
@@ -9,14 +10,15 @@ use super::place::Place;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-/// No node holds a backup for longer, so nobody can finish it after that.
+/// The longest time for which a node holds a backup. An older unfinished backup cannot be resumed.
 const UNFINISHED_MAX: SignedDuration = SignedDuration::from_hours(24);
 
-/// Removes whole backups of this cluster that are too many, and abandoned unfinished ones. `made` is the name of the
-/// backup of `held`, which always stays. Backups of other clusters stay too: a cluster that was started by mistake
-/// would else replace all that is worth keeping.
+/// Removes this cluster's complete backups beyond the newest `keep`, and abandoned unfinished backups. `made` is the
+/// name of the new backup, which `held` describes. It is always kept. Backups of other clusters are kept too. Otherwise
+/// a cluster that was started by mistake would replace all the valuable backups.
 ///
-/// A backup that cannot be read stays, does not count towards `keep`, and is a failure after the others are dealt with.
+/// An unreadable backup is kept and does not count towards `keep`. It causes an error after the other backups have been
+/// handled.
 pub(super) async fn remove_old(
     place: &Place,
     made: &str,
@@ -40,7 +42,8 @@ pub(super) async fn remove_old(
     for (name, _) in &unread {
         output.warn("unreadable", &format!("{name} stays, because it cannot be read"));
     }
-    // A later backup has less if `--local` took it from a node that was behind, or if the cluster lost data.
+    // Keep the backup with the most writes. A later backup has fewer if `--local` took it from a lagging node, or if
+    // the cluster lost data.
     let furthest = ours.iter().max_by_key(|(_, reach)| reach).map(|(name, _)| name);
     for (name, _) in &ours[..ours.len().saturating_sub(keep as usize)] {
         if Some(name) == furthest {
@@ -50,7 +53,7 @@ pub(super) async fn remove_old(
             gone.push(name.clone());
         }
     }
-    // One backup that is locked must not protect all later ones.
+    // Continue after a failure, so that one locked backup does not prevent the removal of later ones.
     let mut failures = Vec::new();
     for name in &gone {
         if let Err(failure) = place.remove_folder(name, MANIFEST).await {
@@ -68,7 +71,8 @@ pub(super) async fn remove_old(
         .map_or(Ok(()), |first| Err(first.midway(hint)))
 }
 
-/// Whether an unfinished backup, which began before `newer`, began much earlier. A much later time is of a wrong clock.
+/// Returns whether an unfinished backup started more than `UNFINISHED_MAX` before `newer`. A start time that far after
+/// `newer` counts too, because it comes from a wrong clock.
 async fn is_abandoned(place: &Place, name: &str, newer: &wire::Backup) -> Result<bool, Failure> {
     let text = place.get(&format!("{name}/{UNFINISHED}")).await?;
     let unfinished = text.map(|text| serde_json::from_slice::<Unfinished>(&text)).transpose();
@@ -95,13 +99,13 @@ mod tests {
         place: Place,
     }
 
-    /// Named by a clock that is far ahead.
+    /// Returns a backup name with a date far in the future, as a wrong clock would produce.
     fn name(day: u32) -> String {
         format!("quorate-209901{day:02}T000000Z")
     }
 
     impl Backups {
-        /// Whole ones: the day in the name, the cluster, and the revision.
+        /// Creates complete backups, each given as the day in its name, its cluster id and its revision.
         async fn of(backups: &[(u32, &str, u64)]) -> Self {
             let tmp = tempfile::tempdir().expect("a directory");
             let place = Place::parse(tmp.path().to_str().expect("UTF-8"), &Output::new(Format::Json)).expect("a place");
@@ -120,7 +124,7 @@ mod tests {
             self.place.put(&path, text.into()).await.expect("it is written");
         }
 
-        /// Whether it succeeds, and what is left.
+        /// Runs `remove_old`. Returns whether it succeeded, and the names of the remaining backups.
         async fn keep(&self, made: u32, cluster_id: &str, keep: u32) -> (bool, Vec<String>) {
             let output = Output::new(Format::Json);
             let removed = remove_old(&self.place, &name(made), &held(cluster_id), keep, &output).await;
@@ -148,7 +152,7 @@ mod tests {
             (UNFINISHED, false),
         ] {
             let backups = Backups::of(&[(1, "a", 1), (2, "a", 2), (4, "a", 4)]).await;
-            // A directory in the place of a file cannot be read, even by root.
+            // Reading a directory as a file fails even for root.
             let path = if is_damaged {
                 file.to_owned()
             } else {

@@ -1,4 +1,4 @@
-//! Repeats a request to a bucket after a failure that may pass. All requests of a backup are safe to repeat.
+//! Retries bucket requests after transient failures. All requests of a backup are safe to repeat.
 
 use std::time::Duration;
 
@@ -9,11 +9,12 @@ use quorate_client::secret::redact;
 use super::answer::what_it_says;
 use crate::cli::output::Output;
 
-/// Of one request, unless `AWS_MAX_ATTEMPTS` says otherwise. The pauses between them add up to 65 to 132 s.
+/// The maximum number of attempts per request, unless `AWS_MAX_ATTEMPTS` is set. The pauses between them add up to 65
+/// to 132 s.
 pub(super) const ATTEMPTS: u32 = 12;
-/// So many of the attempts may stall, because each such attempt takes minutes.
+/// The maximum number of attempts that may time out. It is low because each of them takes minutes.
 const TIME_OUTS_MAX: u32 = 3;
-/// Each pause is twice as long as the one before. A random part of up to half is left out.
+/// The first pause. Each later pause is twice as long, and each is shortened by a random amount of up to half.
 const PAUSE_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(20);
 
@@ -43,13 +44,15 @@ pub(super) async fn repeat<T, F: Future<Output = Result<T, Error>>>(
     }
 }
 
-/// Whether the same request may succeed later. `transport` and `answer` choose the kinds.
+/// Returns whether the error is transient, so that a retry may succeed. The `transport` and `answer` modules assign the
+/// error kinds.
 pub(super) fn may_pass(error: &Error) -> bool {
     use HttpErrorKind::{Connect, Interrupted, Request, Timeout};
     matches!(kind(error), Some(Connect | Interrupted | Request | Timeout))
 }
 
-/// What the store said, if it said something: the library repeats it, with the whole answer, for each of its layers.
+/// Returns the store's own error message if there is one, and otherwise the innermost cause. The full error of
+/// `object_store` repeats the whole response at each of its layers.
 pub(super) fn reason(error: &Error) -> String {
     let text = causes(error).last().map(ToString::to_string).unwrap_or_default();
     what_it_says(&text).unwrap_or(text)

@@ -1,4 +1,4 @@
-//! One room of a backup for a running cluster: written as JSON lines, and imported as any others.
+//! Restores one room into a running cluster, by writing its messages as JSON lines and importing that file.
 
 use std::fs::{File, Permissions};
 use std::io::{BufWriter, Write};
@@ -24,14 +24,16 @@ use crate::cli::exit::Failure;
 use crate::cli::import;
 use crate::cli::output::{Output, visible};
 
-/// The room has this attribute until all of it is back: a restore that was interrupted knows its own room by it.
+/// The attribute that marks a room until its restore is complete. A repeated restore uses it to recognise the room that
+/// it created.
 const MARK: &str = "restoring_from";
-/// The contract's most for one question.
+/// The maximum number of users that the API accepts in one lookup.
 const USERS_AT_ONCE: usize = 100;
-/// Names in one line for people.
+/// The maximum number of names listed in one warning.
 const NAMES_SHOWN_MAX: usize = 20;
 
-/// Restores `name` as `to`. There must be no room of this name, so that nothing is mixed up by mistake.
+/// Restores the room `name` under the name `to`. Refuses to restore into an existing room, so that two rooms are never
+/// merged by mistake.
 pub(super) async fn restore(
     client: &Client,
     folder: &Folder<'_>,
@@ -46,7 +48,7 @@ pub(super) async fn restore(
         mark: format!("{}/{name}", folder.name),
     };
     let begun = target.check().await?;
-    // What is unpacked can be read without a key: it is gone with the command, however that ends.
+    // The unpacked data is not encrypted, so it must be deleted even if a signal interrupts the command.
     let restored = or_interrupted(Box::pin(async {
         let work = private_dir(work_dir)?;
         let state = work.path().join("state");
@@ -54,7 +56,7 @@ pub(super) async fn restore(
         let old = look_at_copy(&state, |view, _| OldRoom::read(view, name)).map_err(Failure::local)?;
         let old = old.map_err(Failure::Local)?;
         let old = old.ok_or_else(|| Failure::not_found(format!("there is no room {name} in {}", folder.name)))?;
-        // The name of the file is part of what tells an import that goes on from another one.
+        // The file name is part of the import's idempotency keys, so it must identify the backup and the room.
         let file = format!("{}-{}.jsonl", folder.name, name.replace('/', "%2F"));
         let lines = work.path().join(file);
         let (mut authors, mut attachments) = (Authors::default(), Attachments::default());
@@ -66,7 +68,7 @@ pub(super) async fn restore(
         }
         target.make(&old.room).await?;
         let left_out = target.add(&old.members).await?;
-        // The import prints its summary last. The room is finished even if nobody reads that.
+        // The import prints its summary last. Finish the room even if printing fails.
         let printed = match import::jsonl(client, &lines, target.name, output).await {
             printed @ (Ok(()) | Err(Failure::Closed | Failure::Unprinted(_))) => printed,
             Err(failure) => return Err(failure),
@@ -79,11 +81,11 @@ pub(super) async fn restore(
     let room = target.name;
     for (what, names) in [
         (
-            format!("not members of {room} again, because these users were deleted"),
+            format!("these users were deleted, so they were not added to {room}"),
             left_out,
         ),
         (
-            "these have another name now, because theirs leads to somebody else".to_owned(),
+            "these authors have a new name, because the old one belongs to another user".to_owned(),
             renamed,
         ),
         ("these files were lost before the backup was taken".to_owned(), lost),
@@ -103,7 +105,7 @@ fn some_of(names: &[String]) -> String {
     }
 }
 
-/// Only its owner can look into it.
+/// Creates a temporary directory that only its owner can access.
 fn private_dir(parent: &Path) -> Result<TempDir, Failure> {
     let make = || {
         std::fs::create_dir_all(parent)?;
@@ -134,7 +136,7 @@ async fn write_lines(
         })
         .map_err(Failure::local)?;
         next = wrote.map_err(Failure::Local)?;
-        // A signal is noticed here.
+        // Yield, so that a signal can interrupt the command here.
         tokio::task::yield_now().await;
     }
     lines.flush().with_context(failed).map_err(Failure::Local)
@@ -144,12 +146,13 @@ async fn write_lines(
 struct Target<'a> {
     client: &'a Client,
     name: &'a str,
-    /// The backup and the room in it.
+    /// The value of the `MARK` attribute: the backup's name and the room's original name.
     mark: String,
 }
 
 impl Target<'_> {
-    /// Refuses a room that is there, unless this very restore was interrupted: then it says when that had begun.
+    /// Fails if the room exists, unless an interrupted attempt at this same restore created it. In that case, returns
+    /// the room's creation time.
     async fn check(&self) -> Result<Option<Timestamp>, Failure> {
         let room = match self.client.room(self.name).await {
             Ok(room) => room,
@@ -161,7 +164,7 @@ impl Target<'_> {
             return Ok(room.created_at.parse().ok());
         }
         Err(Failure::conflict(format!(
-            "there is a room {}: restore the old one beside it with --to NEW-NAME",
+            "the room {} already exists: restore under another name with --to NEW-NAME",
             self.name
         )))
     }
@@ -169,7 +172,7 @@ impl Target<'_> {
     async fn make(&self, old: &Room) -> Result<(), Failure> {
         let new = NewRoom {
             room: self.name.to_owned(),
-            // The direct room of two people may be there already, and there is only one.
+            // A direct room becomes a group. Two users can have only one direct room, and it may already exist.
             kind: match old.kind {
                 RoomKind::Public => wire::RoomKind::Public,
                 RoomKind::Group | RoomKind::Direct => wire::RoomKind::Group,
@@ -198,7 +201,7 @@ impl Target<'_> {
         Ok(())
     }
 
-    /// Adds the members who are still there. Returns the names of the others.
+    /// Adds the members whose accounts still exist. Returns the names of the others.
     async fn add(&self, members: &[OldMember]) -> Result<Vec<String>, Failure> {
         let mut left_out = Vec::new();
         for members in members.chunks(USERS_AT_ONCE) {
@@ -216,7 +219,7 @@ impl Target<'_> {
                 };
                 match self.client.put_member(self.name, &user.user, Some(role)).await {
                     Ok(_) => {}
-                    // He was deleted just now.
+                    // The user was deleted after the lookup.
                     Err(error) if error.code() == Some("not_found") => left_out.push(member.name.clone()),
                     Err(error) => return Err(error.into()),
                 }
@@ -225,7 +228,7 @@ impl Target<'_> {
         Ok(left_out)
     }
 
-    /// Gives the room its own attributes instead of the mark.
+    /// Restores the room's original attributes, and removes the `MARK` attribute.
     async fn finish(&self, old: &Room) -> Result<(), Failure> {
         let attributes = old.attributes.as_deref().map(serde_json::from_str::<Attributes>);
         let mut attributes = attributes.transpose().map_err(Failure::local)?.unwrap_or_default();

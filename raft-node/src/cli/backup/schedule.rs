@@ -1,4 +1,4 @@
-//! `quorate backup create --every`: one backup after the other, until the process is ended.
+//! `quorate backup create --every`: makes backups at an interval until the process is stopped.
 
 use std::time::Duration;
 
@@ -11,13 +11,14 @@ use super::place::is_outage;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-/// After a failure the next attempt comes sooner than the next backup would.
+/// The bounds of the delay before a failed backup is retried. The retry does not wait for the next scheduled time.
 const AGAIN_MIN: Duration = Duration::from_secs(5);
 const AGAIN_MAX: Duration = Duration::from_secs(300);
 
-/// Says each backup on standard output, and each failure on standard error. Ends only if no attempt could succeed.
+/// Makes backups at the interval `every`. Prints each backup on standard output, and each failure on standard error.
+/// Returns only after an error that a retry cannot fix.
 pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Result<(), Failure> {
-    // A service that restarts does not make one more.
+    // Schedule from the newest existing backup, so that restarting the service does not cause an extra one.
     let newest = match newest_taken_at(&maker.place).await {
         Err(failure) if is_outage(&failure) => {
             let _ = failure.report(output);
@@ -30,7 +31,7 @@ pub(super) async fn run(maker: &Maker, every: Duration, output: &Output) -> Resu
         tokio::time::sleep_until(due).await;
         due = Instant::now() + every;
         match maker.make(output).await {
-            // Backups go on, also when nobody reads the output any more.
+            // Keep making backups even if the output cannot be written.
             Ok(made) => {
                 if let Err(failure) = made.report(output) {
                     let _ = failure.report(output);
@@ -53,7 +54,7 @@ fn until_due(newest: Option<Timestamp>, now: Timestamp, every: Duration) -> Dura
     let Some(newest) = newest else {
         return Duration::ZERO;
     };
-    // A backup of the future was made with a wrong clock: it is not waited for.
+    // A backup dated in the future was made with a wrong clock, so the next one is due at once.
     let age = Duration::try_from(now.duration_since(newest)).unwrap_or(every);
     every.saturating_sub(age)
 }
@@ -70,7 +71,7 @@ mod tests {
         assert_eq!(due(None), 0);
         assert_eq!(due(Some("2026-01-01T11:40:00Z")), 2400);
         assert_eq!(due(Some("2026-01-01T10:40:00Z")), 0);
-        assert_eq!(due(Some("2027-01-01T10:40:00Z")), 0, "of a wrong clock");
+        assert_eq!(due(Some("2027-01-01T10:40:00Z")), 0, "dated by a wrong clock");
         assert_eq!(again_after(hour), AGAIN_MAX);
         assert_eq!(again_after(Duration::from_secs(1)), Duration::from_secs(1));
     }

@@ -1,5 +1,6 @@
-//! The `AWS_*` variables. The library panics at a value that fits no URL or header, so each is checked here first.
-//! No message shows a value, because it may be a secret in the wrong variable.
+//! Reads the `AWS_*` environment variables. `object_store` panics on a value that is invalid in a URL or header, so
+//! each value is checked here first. Error messages never show a value, because it may be a secret in the wrong
+//! variable.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -17,19 +18,20 @@ use super::retry::ATTEMPTS;
 use super::transport::Connector;
 use crate::cli::exit::Failure;
 
-/// A request fails after so long without progress, unless `AWS_TIMEOUT` says otherwise.
+/// How long a request may make no progress before it fails, unless `AWS_TIMEOUT` is set.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 pub(super) struct Settings {
     pub(super) store: AmazonS3,
-    /// Makes variants of the store. Holds the credentials.
+    /// The builder for variants of `store`. It contains the credentials.
     pub(super) builder: AmazonS3Builder,
-    /// Of one request.
+    /// The maximum number of attempts per request.
     pub(super) attempts: u32,
 }
 
 impl Settings {
-    /// Sends no request. White space around a value is dropped, and an empty variable counts as unset.
+    /// Reads and checks the settings without sending a request. Values are trimmed, and an empty variable counts as
+    /// unset.
     pub(super) fn read(bucket: &str, variables: impl Iterator<Item = (OsString, OsString)>) -> Result<Self, Failure> {
         let variables = variables.filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
         let variables: BTreeMap<_, _> = variables.filter(|(name, _)| name.starts_with("AWS_")).collect();
@@ -45,7 +47,7 @@ impl Settings {
                 }
                 ("AWS_MAX_ATTEMPTS", _) => {
                     let number = value?.parse().map(NonZeroU32::get);
-                    attempts = number.map_err(|_| wrong("expected a number from 1"))?;
+                    attempts = number.map_err(|_| wrong("expected a positive whole number"))?;
                 }
                 ("AWS_CA_BUNDLE", _) => authorities = Some(certificates(value?).map_err(|why| wrong(&why))?),
                 (_, Ok(key)) => values.push((name, key, checked(key, value?).map_err(wrong)?)),
@@ -61,9 +63,9 @@ impl Settings {
             builder
                 .with_bucket_name(bucket)
                 .with_allow_http(is_plain)
-                // Every store has DeleteObject. Some lack DeleteObjects.
+                // Every store supports DeleteObject, but some lack the bulk request DeleteObjects.
                 .with_disable_bulk_delete(true)
-                // Requests are repeated in `retry`.
+                // The `retry` module handles retries.
                 .with_retry(RetryConfig {
                     max_retries: 0,
                     ..RetryConfig::default()
@@ -74,7 +76,8 @@ impl Settings {
         check_bucket(bucket, &builder)?;
         check_credentials(&builder)?;
         let store = builder.clone().build().map_err(|error| {
-            // The library does not say which setting it refuses. It is the one after the longest list that it takes.
+            // `object_store` does not say which setting it rejects. Find the longest prefix of the settings that it
+            // accepts. The next setting is the bad one.
             let takes = |count: &usize| {
                 let builder = with(&values[..*count]).with_access_key_id("any");
                 builder.with_secret_access_key("any").build().is_ok()
@@ -93,12 +96,12 @@ impl Settings {
     }
 }
 
-/// The value as the library is to get it.
+/// Validates a value, and returns it in the form that `object_store` expects.
 fn checked(key: Key, value: &str) -> Result<String, &'static str> {
     const URL: &str = "expected a URL such as https://host:port, without a user, a password or a query";
     match key {
         Key::Client(ClientConfigKey::ProxyCaCertificate) => Ok(value.to_owned()),
-        _ if value.contains(char::is_control) => Err("it has a line break or another control character inside"),
+        _ if value.contains(char::is_control) => Err("it contains a line break or another control character"),
         Key::Endpoint | Key::S3Endpoint | Key::StsEndpoint | Key::MetadataEndpoint => {
             let url = url(value).filter(|url| url.query().is_none()).ok_or(URL)?;
             Ok(url.as_str().trim_end_matches('/').to_owned())
@@ -112,7 +115,7 @@ fn checked(key: Key, value: &str) -> Result<String, &'static str> {
     }
 }
 
-/// The library needs a URL that both of its parsers take.
+/// Parses an HTTP or HTTPS URL. `object_store` uses both `Url` and `http::Uri`, so both must accept it.
 fn url(text: &str) -> Option<Url> {
     let url = Url::parse(text).ok()?;
     let is_bare = url.username().is_empty() && url.password().is_none() && url.fragment().is_none();
@@ -120,7 +123,7 @@ fn url(text: &str) -> Option<Url> {
     (is_bare && is_http && !text.contains(char::is_whitespace)).then_some(url)
 }
 
-/// Whether it can be a part of a host name at Amazon.
+/// Returns whether `text` can be part of a host name under `amazonaws.com`.
 fn fits_host(text: &str) -> bool {
     is_name(text, "-_.") && url(&format!("https://{text}.amazonaws.com")).is_some()
 }
@@ -147,7 +150,7 @@ fn endpoint(builder: &AmazonS3Builder) -> Option<String> {
 }
 
 fn check_bucket(bucket: &str, builder: &AmazonS3Builder) -> Result<(), Failure> {
-    // Ceph names a bucket `tenant:bucket`.
+    // Allow a colon with a custom endpoint, because Ceph uses bucket names such as `tenant:bucket`.
     match fits_host(bucket) || (endpoint(builder).is_some() && is_name(bucket, "-_.:")) {
         true => Ok(()),
         false => Err(Failure::Usage(
@@ -156,8 +159,9 @@ fn check_bucket(bucket: &str, builder: &AmazonS3Builder) -> Result<(), Failure> 
     }
 }
 
-/// Without a complete source of credentials, the library would ask an address that only Amazon's machines have.
-/// The sources are in the library's order.
+/// Checks that one source of credentials is fully configured. Otherwise `object_store` would contact the instance
+/// metadata address, which exists only on Amazon's machines. The sources are checked in the order in which the library
+/// tries them.
 fn check_credentials(builder: &AmazonS3Builder) -> Result<(), Failure> {
     let has = |key| builder.get_config_value(&key).is_some();
     let token_file = builder.get_config_value(&Key::ContainerAuthorizationTokenFile);
@@ -167,7 +171,7 @@ fn check_credentials(builder: &AmazonS3Builder) -> Result<(), Failure> {
         (true, false, _) | (false, true, _) => format!("{keys}: one of them is missing"),
         _ if has(Key::WebIdentityTokenFile) && has(Key::RoleArn) => return Ok(()),
         _ if has(Key::ContainerCredentialsRelativeUri) => return Ok(()),
-        // The library reads this file itself, and puts all of it into a header.
+        // `object_store` reads this file itself, and puts its entire contents into a header.
         (.., Some(path)) if has(Key::ContainerCredentialsFullUri) => match secret::read(Path::new(&path)) {
             Ok(token) if !token.iter().any(u8::is_ascii_control) => return Ok(()),
             Ok(_) => "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: the file must not have a line break".to_owned(),
@@ -178,7 +182,7 @@ fn check_credentials(builder: &AmazonS3Builder) -> Result<(), Failure> {
         _ if has(Key::ContainerCredentialsFullUri) => {
             "AWS_CONTAINER_CREDENTIALS_FULL_URI needs AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE".to_owned()
         }
-        _ => format!("{keys} (or, for the role of a machine at Amazon, AWS_METADATA_ENDPOINT=http://169.254.169.254)"),
+        _ => format!("{keys} (or, to use an EC2 instance's role, AWS_METADATA_ENDPOINT=http://169.254.169.254)"),
     };
     Err(Failure::Usage(why))
 }

@@ -1,5 +1,5 @@
-//! HTTP to a bucket, with time-outs by progress. The library's own client limits the total time of a request, which
-//! no piece meets on a slow line.
+//! An HTTP client for buckets that times out only when a transfer stalls. The default client of `object_store` limits
+//! the total time of a request, which is too short for a piece on a slow connection.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -17,15 +17,15 @@ use tokio::sync::{Notify, watch};
 
 use super::answer::{self, Asked};
 
-/// An upload makes progress each time that the connection takes this much.
+/// The chunk size of uploads. Each chunk that the connection accepts counts as progress.
 const STEP_BYTES: usize = 16 << 10;
-/// A longer answer is an error. The manifest of a backup of 10 TiB is shorter.
+/// The maximum size of a response. It is enough for the manifest of a 10 TiB backup.
 const ANSWER_BYTES_MAX: usize = 256 << 20;
-/// Each time-out doubles the allowed silence, up to this multiple of its first value. Buffers on the way may take
-/// most of a piece at once, and its progress from there on cannot be seen.
+/// Each time-out doubles the stall limit, up to this multiple of its initial value. Network buffers may accept most of
+/// a piece at once, and the client cannot see any progress while they drain.
 const GROWTH_MAX: u32 = 16;
 
-/// How long a request may make no progress. Clones share it.
+/// How long a request may make no progress. All clones share the current limit.
 #[derive(Debug, Clone)]
 struct SilenceLimit {
     first: Duration,
@@ -38,7 +38,7 @@ impl SilenceLimit {
         Self { first, now }
     }
 
-    /// Does the work, unless `progress` is silent for too long.
+    /// Runs `work`. Fails with a time-out, and doubles the limit, if `progress` is not notified within the limit.
     async fn watch<T>(
         &self,
         progress: &Notify,
@@ -62,7 +62,7 @@ impl SilenceLimit {
 #[derive(Debug, Clone)]
 pub(super) struct Connector {
     limit: SilenceLimit,
-    /// Trusted instead of the authorities of this machine.
+    /// The certificate authorities to trust instead of the system's.
     authorities: Option<Vec<Certificate>>,
 }
 
@@ -84,7 +84,7 @@ impl HttpConnector for Connector {
     }
 }
 
-/// Follows the library's settings for proxies, certificates and connecting.
+/// Builds a client that applies the `object_store` settings for proxies, certificates and the connect time-out.
 fn client(options: &ClientOptions, bundle: Option<&[Certificate]>) -> anyhow::Result<reqwest::Client> {
     let text = |key| options.get_config_value(&key);
     let is_on = |key| match text(key).unwrap_or_default().to_lowercase().as_str() {
@@ -103,7 +103,7 @@ fn client(options: &ClientOptions, bundle: Option<&[Certificate]>) -> anyhow::Re
     let mut authorities = bundle.unwrap_or_default().to_vec();
     if let Some(url) = text(ClientConfigKey::ProxyUrl) {
         let excluded = text(ClientConfigKey::ProxyExcludes).and_then(|hosts| reqwest::NoProxy::from_string(&hosts));
-        // The URL may hold a password.
+        // Do not show the URL in the error, because it may contain a password.
         let proxy = reqwest::Proxy::all(url).map_err(|_| anyhow::anyhow!("AWS_PROXY_URL is not a URL"))?;
         builder = builder.proxy(proxy.no_proxy(excluded));
         if let Some(pem) = text(ClientConfigKey::ProxyCaCertificate) {
@@ -148,7 +148,7 @@ impl HttpService for Transport {
             while let Some(chunk) = response.chunk().await.map_err(broken)? {
                 progress.notify_one();
                 if bytes.len() + chunk.len() > ANSWER_BYTES_MAX {
-                    let why = format!("the answer is larger than {ANSWER_BYTES_MAX} bytes");
+                    let why = format!("the response is larger than {ANSWER_BYTES_MAX} bytes");
                     return Err(HttpError::new_boxed(HttpErrorKind::Decode, why.into()));
                 }
                 bytes.extend_from_slice(&chunk);
@@ -162,12 +162,12 @@ impl HttpService for Transport {
     }
 }
 
-/// The kind says whether the request is repeated.
+/// Converts a transport error. The kind of the result determines whether the request is retried.
 fn broken(error: reqwest::Error) -> HttpError {
     if let Some(refusal) = tls_refusal(&error) {
         let hint = match refusal {
-            rustls::Error::InvalidCertificate(_) => "AWS_CA_BUNDLE names a file with the authorities to trust",
-            _ => "check that the endpoint speaks TLS",
+            rustls::Error::InvalidCertificate(_) => "set AWS_CA_BUNDLE to a file with the authorities to trust",
+            _ => "check that the endpoint supports TLS",
         };
         return HttpError::new_boxed(HttpErrorKind::Unknown, format!("{refusal}; {hint}").into());
     }
@@ -197,7 +197,7 @@ mod tests {
 
     const MINUTE: Duration = Duration::from_secs(60);
 
-    /// Whether a transfer with these pauses between its steps ends well.
+    /// Returns whether a transfer with these pauses between its steps finishes without a time-out.
     async fn passes(limit: &SilenceLimit, pauses_s: &[u64]) -> bool {
         let progress = Notify::new();
         let work = async {
@@ -217,7 +217,7 @@ mod tests {
         assert!(!passes(&limit, &[1, 61]).await);
         assert!(
             passes(&limit, &[1, 119]).await,
-            "the next attempt may be silent for longer"
+            "the limit doubles after a time-out"
         );
         for _ in 0..10 {
             assert!(!passes(&limit, &[60 * u64::from(GROWTH_MAX) + 1]).await);

@@ -1,4 +1,4 @@
-//! `quorate backup unschedule`: the end of a schedule that was meant to end.
+//! `quorate backup unschedule`: tells the cluster to stop expecting backups in a destination.
 
 use quorate_client::Client;
 use raft_node::newest_backups::key_of;
@@ -7,7 +7,7 @@ use crate::cli::exit::Failure;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Unschedule {
-    /// As `create` was told it. The backups there stay
+    /// The directory or s3://BUCKET/PREFIX, exactly as it was given to `backup create`. Its backups are not deleted
     place: String,
 }
 
@@ -16,7 +16,7 @@ impl Unschedule {
         match client.delete_data(&key_of(&self.place)).await {
             Ok(()) => Ok(()),
             Err(error) if error.code() == Some("not_found") => Err(Failure::not_found(format!(
-                "no backups are expected in {}: name the place as `create` was told it",
+                "no backups are scheduled for {}: write PLACE exactly as it was given to `backup create`",
                 self.place
             ))),
             Err(error) => Err(error.into()),

@@ -1,4 +1,4 @@
-//! `quorate bench failover`.
+//! `quorate bench failover`: measures how long writes are interrupted when the leader changes.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -17,11 +17,11 @@ use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::{Global, parse_time};
 
-/// What the commands are told: the id of the node that led when the round began.
+/// The environment variable that gives the kill and restart commands the id of the leader at the start of the round.
 const LEADER: &str = "QUORATE_BENCH_LEADER";
-/// A command has so long.
+/// The time-out for the kill and restart commands.
 const COMMAND_WITHIN: Duration = Duration::from_secs(60);
-/// Requests that may be under way, for the bound of connections.
+/// The maximum number of requests in flight, used to limit the number of connections.
 const AT_ONCE: usize = 4096;
 
 const EXAMPLES: &str = r#"Examples:
@@ -30,34 +30,38 @@ const EXAMPLES: &str = r#"Examples:
       --kill-command    'cluster-scripts/cluster kill    $QUORATE_BENCH_LEADER -9 --dir /tmp/tour' \
       --restart-command 'cluster-scripts/cluster restart $QUORATE_BENCH_LEADER    --dir /tmp/tour'
 
-Messages are due at --rate, to each node in turn. In each round the leader is made to go, by a hand-over
-(--transfer) or by a command of yours (run by sh, with the leader's id in QUORATE_BENCH_LEADER); then the
-cluster is made whole again. A round's gap is the longest time in which nobody's message was
-acknowledged. At the end all rooms are read: what was acknowledged and is not there is an error."#;
+Messages are sent at --rate, to each node in turn. Each round removes the leader, either by a
+leadership transfer (--transfer) or with --kill-command, and then waits until all nodes are ready
+again. Your commands are run by sh, with the leader's id in QUORATE_BENCH_LEADER.
+
+A round's gap is the longest time during which no message was acknowledged. At the end, all rooms
+are read back. The command exits with 1 if an acknowledged message is missing."#;
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = EXAMPLES)]
 #[command(group = clap::ArgGroup::new("how").required(true))]
 pub(crate) struct Failover {
-    /// Have the leader hand over (POST /v1/cluster/transfer)
+    /// In each round, ask the leader to transfer leadership to another node (POST /v1/cluster/transfer)
     #[arg(long, group = "how")]
     transfer: bool,
-    /// What makes the leader go: it kills, stops or pauses the node of that id
+    /// A shell command that kills, stops or pauses the leader, whose id is in $QUORATE_BENCH_LEADER
     #[arg(long, value_name = "COMMAND", group = "how")]
     kill_command: Option<String>,
-    /// What brings it back; without it the node must come back by itself
+    /// A shell command that restarts the node after --kill-command. Without it, the node must come back by itself
     #[arg(long, value_name = "COMMAND", requires = "kill_command", conflicts_with = "transfer")]
     restart_command: Option<String>,
+    /// The number of failovers to measure
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = count(ROUNDS_MAX))]
     rounds: u64,
-    /// Messages a second, at least 10: two of them are what a gap can be told by
+    /// Messages to send per second, at least 10. Higher rates measure the gap more precisely
     #[arg(long, value_name = "PER-SECOND", default_value_t = 500.0, value_parser = parse_rate)]
     rate: f64,
-    /// Nothing is disturbed for so long before each round, after the new leader came, and after the old one is back
+    /// How long to leave the cluster undisturbed before each round, after the new leader takes over, and after the old
+    /// leader is back
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     calm: Duration,
-    /// Within this time somebody must lead again, and all nodes be ready again
+    /// How long to wait for a new leader, and for all nodes to be ready again, before the run fails
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     recover_within: Duration,
@@ -72,10 +76,10 @@ pub(crate) struct Failover {
 impl Failover {
     pub(super) async fn run(self, global: &Global, output: &Output) -> Result<(), Failure> {
         if self.rate < 10.0 {
-            return Err(Failure::Usage("--rate: at least 10 a second".into()));
+            return Err(Failure::Usage("--rate: must be at least 10 per second".into()));
         }
         self.rooms
-            .check_bytes("so that every message can be told from all others")?;
+            .check_bytes("so that each message can carry a unique number")?;
         let setting = Setting::new(&self.aim, AT_ONCE, global).await?;
         let stage = setting.stage(&self.rooms, 0).await?;
         let disturber = self.disturber(&setting.client);
@@ -129,7 +133,7 @@ impl Failover {
     }
 }
 
-/// How the leader is made to go.
+/// The way in which each round removes the leader.
 enum How {
     Transfer(Client),
     Commands { kill: String, restart: Option<String> },
@@ -139,8 +143,8 @@ impl Disturber for How {
     async fn disturb(&self, leader: u64) -> Anyhow<()> {
         match self {
             How::Transfer(client) => {
-                let now = client.transfer(None).await.context("the hand-over failed")?;
-                ensure!(now != leader, "node {leader} leads still");
+                let now = client.transfer(None).await.context("the leadership transfer failed")?;
+                ensure!(now != leader, "node {leader} is still the leader");
                 Ok(())
             }
             How::Commands { kill, .. } => shell(kill, leader).await,
@@ -157,7 +161,8 @@ impl Disturber for How {
     }
 }
 
-/// Runs the user's command; what it prints goes to standard error, where all that is no answer is.
+/// Runs the user's shell command. Its output is redirected to standard error, because standard output is reserved for
+/// the results.
 async fn shell(command: &str, leader: u64) -> Anyhow<()> {
     let began = Instant::now();
     let mut child = Command::new("sh")
@@ -169,8 +174,8 @@ async fn shell(command: &str, leader: u64) -> Anyhow<()> {
         .spawn()
         .context("failed to start sh")?;
     let status = tokio::time::timeout(COMMAND_WITHIN, child.wait()).await;
-    let status = status.with_context(|| format!("`{command}` still runs after {:?}", began.elapsed()))??;
-    ensure!(status.success(), "`{command}` ended with {status}");
+    let status = status.with_context(|| format!("`{command}` timed out after {:?}", began.elapsed()))??;
+    ensure!(status.success(), "`{command}` failed with {status}");
     Ok(())
 }
 

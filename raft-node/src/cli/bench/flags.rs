@@ -1,4 +1,4 @@
-//! The flags that workloads share: whom they ask, what rooms they make, how hard and for how long.
+//! The flags that workloads share: target nodes, test data, load and duration.
 
 use std::time::Duration;
 
@@ -11,18 +11,17 @@ use serde::Serialize;
 use crate::cli::exit::Failure;
 use crate::cli::parse_time;
 
-/// The contract's longest text of a message.
+/// The longest message text that the API allows.
 const MESSAGE_BYTES_MAX: u64 = 64 << 10;
-/// A message's number has so many digits, which come first.
+/// The number of digits at the start of a message's text that hold its number.
 const NUMBER_BYTES: u64 = 16;
 const THREADS_MAX: u64 = 256;
-/// In flight at most, in the open loop, unless --clients says otherwise.
+/// The maximum number of requests in flight with `--rate`, unless `--clients` is given.
 const OPEN_CLIENTS: usize = 1024;
-/// Requests that are not answered for so long are dropped, unless --timeout says otherwise: longer than the time
-/// after which a node itself gives up.
+/// The request time-out, unless `--timeout` is given. It is longer than a node's own time-out.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-/// What all those workloads are told that put a load on rooms.
+/// The flags of all workloads that put load on rooms.
 #[derive(Debug, Clone, clap::Args, Serialize)]
 pub(crate) struct Common {
     #[command(flatten)]
@@ -37,22 +36,22 @@ pub(crate) struct Common {
 }
 
 #[derive(Debug, Clone, clap::Args, Serialize)]
-#[command(next_help_heading = "Whom to ask")]
+#[command(next_help_heading = "Load generator")]
 pub(crate) struct Aim {
-    /// Which nodes are asked: those of --endpoints in turn, or that which leads, or those which follow
+    /// Which nodes get the requests: all nodes in --endpoints in turn, only the leader, or only the followers
     #[arg(long, value_enum, default_value_t = Nodes::All)]
     pub(super) nodes: Nodes,
-    /// At most so many connections: who finds all taken waits. With --http 2 so many to each node, each
-    /// carrying many requests [default: one a client; with --http 2, one to each node]
+    /// The maximum number of connections; a request waits if all are busy. With --http 2, the number of connections per
+    /// node, each carrying many requests [default: one per client; with --http 2, one per node]
     #[arg(long, value_name = "N", value_parser = count(CLIENTS_MAX))]
     pub(super) connections: Option<u64>,
-    /// HTTP/1.1, or HTTP/2
+    /// The HTTP version: 1 for HTTP/1.1, 2 for HTTP/2
     #[arg(long, value_enum, default_value_t = Http::One)]
     pub(super) http: Http,
-    /// Threads of the generator. It shares the machine with whatever else runs here
+    /// The number of threads that generate load. They compete for CPU with everything else on this machine
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=THREADS_MAX))]
     pub(super) threads: u64,
-    /// What the names of all that is made begin with
+    /// The prefix for the names of the rooms, users and locks that the benchmark creates
     #[arg(long, value_name = "NAME", default_value = "bench")]
     pub(super) prefix: String,
 }
@@ -85,20 +84,20 @@ impl From<Http> for Protocol {
 }
 
 #[derive(Debug, Clone, clap::Args, Serialize)]
-#[command(next_help_heading = "What is there")]
+#[command(next_help_heading = "Test data")]
 pub(crate) struct Rooms {
-    /// Rooms that are made, and used evenly
+    /// The number of rooms to create. The load is spread evenly over them
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = count(ROOMS_MAX))]
     pub(super) rooms: u64,
-    /// Users that are made: each is a member of each room, and clients act as them in turn. 0: all is done as
-    /// root, or whoever --as says [default: 8; with --token or --as always 0]
+    /// The number of users to create. Each joins every room, and clients act as them in turn. With 0, all requests are
+    /// made as root, or as the user given by --token or --as [default: 8; always 0 with --token or --as]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..=MEMBERS_MAX as u64))]
     pub(super) members: Option<u64>,
-    /// Bytes of a message's text. The first 16 tell messages apart, when they are read back too
+    /// The size of each message's text. The first 16 bytes identify the message when it is read back
     #[arg(long, value_name = "BYTES", default_value_t = 256,
           value_parser = clap::value_parser!(u64).range(0..=MESSAGE_BYTES_MAX))]
     pub(super) message_bytes: u64,
-    /// Delete rooms and users at the end
+    /// Delete the rooms and users that the benchmark created when it finishes
     #[arg(long)]
     pub(super) cleanup: bool,
 }
@@ -107,17 +106,18 @@ impl Rooms {
     pub(super) fn check(&self, one_user: bool) -> Result<(), Failure> {
         match one_user && self.members.is_some_and(|members| members > 0) {
             true => Err(Failure::Usage(
-                "with --token or --as all is done by one user: leave --members out".into(),
+                "with --token or --as, all requests are made by one user: omit --members".into(),
             )),
             false => Ok(()),
         }
     }
 
-    /// For a workload whose messages say something in their first bytes.
+    /// Checks that messages are long enough for a workload that stores data in their first bytes. `what_for` gives the
+    /// reason in the error.
     pub(super) fn check_bytes(&self, what_for: &str) -> Result<(), Failure> {
         match self.message_bytes < NUMBER_BYTES {
             true => Err(Failure::Usage(format!(
-                "--message-bytes: at least {NUMBER_BYTES} here, {what_for}"
+                "--message-bytes: must be at least {NUMBER_BYTES} for this workload, {what_for}"
             ))),
             false => Ok(()),
         }
@@ -125,37 +125,38 @@ impl Rooms {
 }
 
 #[derive(Debug, Clone, clap::Args, Serialize)]
-#[command(next_help_heading = "How hard, and for how long")]
+#[command(next_help_heading = "Load and duration")]
 pub(crate) struct Load {
-    /// Clients, each with one request at a time; with --rate: so many requests under way at most
-    /// [default: 64; with --rate 1024]
+    /// The number of concurrent clients, each sending one request at a time. With --rate, the maximum number of
+    /// requests in flight [default: 64; with --rate, 1024]
     #[arg(long, value_name = "N", value_parser = count(CLIENTS_MAX))]
     pub(super) clients: Option<u64>,
-    /// Open loop: so many requests a second are due, and each one's time counts from when it was due
+    /// Send this many requests per second, without waiting for responses (open loop). Latency is measured from each
+    /// request's scheduled time
     #[arg(long, value_name = "PER-SECOND", value_parser = parse_rate)]
     pub(super) rate: Option<f64>,
     #[command(flatten)]
     #[serde(flatten)]
     pub(super) time: Time,
-    /// So much of what is acknowledged is read back afterwards
+    /// The number of acknowledged operations to read back and verify after the run
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(0..=SAMPLE_MAX as u64))]
     pub(super) sample: u64,
 }
 
 #[derive(Debug, Clone, clap::Args, Serialize)]
 pub(crate) struct Time {
-    /// How long it is measured: 10, 2.5, 500ms or 1m
+    /// How long to measure, such as 500ms, 30s or 1m. A plain number, such as 2.5, means seconds
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     pub(super) duration: Duration,
-    /// How long the load goes on before that
+    /// How long to run the load before measuring starts
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_time_or_none)]
     #[serde(serialize_with = "seconds")]
     pub(super) warm_up: Duration,
 }
 
 impl Load {
-    /// `rate` where the line has none.
+    /// Builds the load plan. `rate` is the default for `--rate`.
     pub(super) fn plan(&self, rate: Option<f64>, answer_within: Duration) -> Result<Plan, Failure> {
         let clients = self.clients.map(|clients| clients as usize);
         let load = match self.rate.or(rate) {
@@ -179,7 +180,7 @@ impl Load {
     }
 }
 
-/// From 1 on.
+/// Returns a parser for a number from 1 to `max`.
 pub(super) fn count(max: usize) -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(1..=max as u64)
 }
@@ -188,12 +189,12 @@ pub(super) fn parse_rate(text: &str) -> Result<f64, String> {
     match text.parse() {
         Ok(rate) if rate > 0.0 && rate <= RATE_MAX => Ok(rate),
         _ => Err(format!(
-            "expected requests a second, more than 0 and at most {RATE_MAX}"
+            "expected a number of requests per second, more than 0 and at most {RATE_MAX}"
         )),
     }
 }
 
-/// As the other times, and 0.
+/// Parses a duration like `parse_time`, but also accepts zero.
 pub(super) fn parse_time_or_none(text: &str) -> Result<Duration, String> {
     match text {
         "0" | "0s" | "0ms" => Ok(Duration::ZERO),

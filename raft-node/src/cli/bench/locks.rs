@@ -1,4 +1,4 @@
-//! `quorate bench locks`.
+//! `quorate bench locks`: measures how long a lock takes to pass from one owner to the next.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,30 +14,32 @@ use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 use crate::cli::{Global, parse_time};
 
-/// Locks of one run.
+/// The maximum number of locks in one run.
 const LOCKS_MAX: usize = 10_000;
 
 const EXAMPLES: &str = "Examples:
-  quorate bench locks --owners 16                        one lock, 15 wait
+  quorate bench locks --owners 16                        one lock with 15 waiting owners
   quorate bench locks --owners 64 --locks 16 --hold 5ms
 
-A hand-over is from when an owner begins to give the lock back until the next one has it; who finds
-the lock free is counted as `acquire`. Two who hold one lock, or a token that does not grow, are an
-error of the run. The locks leave nothing behind but their names and last tokens.";
+A hand-over is timed from when one owner starts to release a lock until the next owner has it.
+Taking a lock that is already free is counted as `acquire`. The run fails if two owners hold one
+lock at the same time, or if a fencing token does not increase. Only the names and last tokens of
+the locks remain in the cluster afterwards.";
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Locks {
-    /// Owners, spread over the locks
+    /// The number of clients that compete for locks, spread over all locks
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = count(CLIENTS_MAX))]
     owners: u64,
+    /// The number of locks
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = count(LOCKS_MAX))]
     locks: u64,
-    /// How long each holds it, at most 4s
+    /// How long each owner holds a lock, at most 4s
     #[arg(long, value_name = "TIME", default_value = "0", value_parser = parse_time_or_none)]
     #[serde(serialize_with = "seconds")]
     hold: Duration,
-    /// How long each is ready to wait for it
+    /// The longest time that an owner waits for a lock
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_time)]
     #[serde(serialize_with = "seconds")]
     wait: Duration,
@@ -56,7 +58,7 @@ impl Locks {
             load: Load::Closed { clients: owners },
             warm_up: self.time.warm_up,
             duration: self.time.duration,
-            // The wait is by agreement; the time for an answer comes on top of it.
+            // Waiting for a lock and holding it are expected, so they are added to the request time-out.
             answer_within: global.answer_within() + self.wait + self.hold,
             sample: 0,
         };

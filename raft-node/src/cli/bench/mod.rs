@@ -1,5 +1,5 @@
-//! `quorate bench …`: what a running cluster can carry, and how long each answer takes. The generator and the
-//! workloads are those of `quorate-bench`; here are the flags, the progress and what is printed.
+//! `quorate bench …`: measures the throughput and latency of a running cluster. The load generator and the workloads
+//! are in `quorate-bench`. This module has the flags, the progress display and the output.
 
 mod failover;
 mod flags;
@@ -22,7 +22,7 @@ use super::output::Output;
 const EXAMPLES: &str = "\
 Examples:
   quorate bench send --clients 64 --duration 30s
-  quorate bench send --rate 2000 --duration 5m          open loop: a stall is not hidden
+  quorate bench send --rate 2000 --duration 5m          fixed rate, so stalls show up as latency
   quorate bench send --over ws --connections 64 --clients 1024
   quorate bench batch --size 100 --clients 8
   quorate bench history --level local --limit 50
@@ -31,32 +31,32 @@ Examples:
   quorate bench failover --transfer --rounds 20
   quorate bench send --endpoints http://10.0.0.1:7101 --output json
 
-Each makes rooms and users of its own, whose names begin with --prefix and a tag of the run, and says
-what it leaves behind; --cleanup deletes it. Times are of those operations that began after the
-warm-up. A sample of what was acknowledged is read back afterwards: if anything is not there, or is
-something else, the command ends with 1.
+Each run creates its own rooms and users, whose names start with --prefix and a tag for the run.
+They remain afterwards unless you pass --cleanup. Latencies cover only operations that started
+after the warm-up. At the end, a sample of acknowledged writes is read back, and the command exits
+with 1 if any of them is missing or wrong.
 
-The load comes from this machine, and shares it with whatever else runs here. Do not aim it at a
-cluster that people use: it takes what it can get.";
+The load is generated on this machine, so other programs running here affect the results. Do not
+run a benchmark against a cluster that people use: it loads the cluster as heavily as it can.";
 
 #[derive(Debug, Subcommand)]
 #[command(after_help = EXAMPLES)]
 pub(crate) enum Bench {
-    /// Send messages, one a request
+    /// Measure sending messages, one per request
     Send(sends::Send),
-    /// Send messages, many a request
+    /// Measure sending messages in batches, many per request
     Batch(sends::Batch),
-    /// Read pages of rooms' histories
+    /// Measure reading pages of room history
     History(reads::History),
-    /// Read single messages
+    /// Measure reading single messages
     Read(reads::Read),
-    /// What a busy chat is asked: polls, looks, pages, and few sends (Zulip's published proportions)
+    /// Measure the request mix of a busy chat: mostly polls and reads, with few sends (Zulip's published proportions)
     Mixed(streams::Mixed),
-    /// Send messages, and time them until they reach those who read along
+    /// Measure the time from sending a message until subscribers receive it
     Streams(streams::Streams),
-    /// Have owners wait for one another's locks, and time the hand-overs
+    /// Measure how long a contended lock takes to pass from one owner to the next
     Locks(locks::Locks),
-    /// Time how long nobody's write is acknowledged when the leader goes
+    /// Measure how long writes are interrupted when the leader fails or hands over
     Failover(failover::Failover),
 }
 
@@ -64,14 +64,15 @@ impl Bench {
     pub(crate) fn run(self, global: Global, output: &Output) -> Result<(), Failure> {
         if global.idempotency_key.is_some() {
             return Err(Failure::Usage(
-                "bench sends many writes: leave --idempotency-key out (send and batch have --keyed)".into(),
+                "bench sends many writes: omit --idempotency-key (send and batch have --keyed)".into(),
             ));
         }
         let (aim, rooms) = self.shared_flags();
         if let Some(rooms) = rooms {
             rooms.check(global.acts_as_one())?;
         }
-        // Every connection takes a descriptor; where the limit cannot be raised, the run counts what fails.
+        // Every connection needs a file descriptor. If the limit cannot be raised, failed connections are counted as
+        // errors of the run.
         let _ = raft_node::descriptors::raise();
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(aim.threads as usize)
@@ -92,7 +93,7 @@ impl Bench {
         })
     }
 
-    /// What is looked at before anything begins, whatever the workload.
+    /// Returns the flags that are needed before any workload starts.
     fn shared_flags(&self) -> (&Aim, Option<&Rooms>) {
         match self {
             Bench::Send(sends::Send { common, .. })
@@ -108,12 +109,13 @@ impl Bench {
 }
 
 impl Global {
-    /// All is done as one user, who is known: none can be made to act as.
+    /// Returns whether `--token` or `--as` fixes the user for all requests. The benchmark then cannot act as users that
+    /// it creates.
     fn acts_as_one(&self) -> bool {
         self.token.is_some() || self.acting.is_some()
     }
 
-    /// A request that is not answered for so long is dropped.
+    /// Returns the request time-out.
     fn answer_within(&self) -> std::time::Duration {
         self.timeout.unwrap_or(flags::ANSWER_WITHIN)
     }

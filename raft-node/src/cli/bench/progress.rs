@@ -1,4 +1,4 @@
-//! What goes on, on standard error: a bar on a terminal, otherwise a line every few seconds.
+//! Shows a benchmark's progress on standard error: a bar on a terminal, otherwise a line every few seconds.
 
 use std::io::{IsTerminal, Write};
 use std::sync::Arc;
@@ -8,24 +8,25 @@ use indicatif::{ProgressBar, ProgressStyle};
 use quorate_bench::Live;
 use tokio::task::JoinHandle;
 
-/// Between two looks at what was done.
+/// The interval between updates of the progress bar.
 const LOOK_PAUSE: Duration = Duration::from_secs(1);
-/// Between two lines where there is no terminal.
+/// The interval between progress lines if standard error is not a terminal.
 const LINE_PAUSE: Duration = Duration::from_secs(3);
 
-/// A line of its own.
+/// Prints a line to standard error.
 pub(super) fn say(what: &str) {
     let _ = writeln!(std::io::stderr(), "{what}");
 }
 
-/// Shows what goes on until it is dropped.
+/// Shows progress until it is dropped.
 pub(super) struct Progress {
     task: JoinHandle<()>,
     bar: Option<ProgressBar>,
 }
 
 impl Progress {
-    /// `units`: such as messages. `total`: how long it will take, as far as that is known.
+    /// Starts the display. `units` names what is counted, such as "messages". `total` is the expected duration, if
+    /// known.
     pub(super) fn new(live: Arc<Live>, units: &'static str, total: Option<Duration>) -> Self {
         let bar = std::io::stderr().is_terminal().then(|| {
             let (bar, template) = match total {

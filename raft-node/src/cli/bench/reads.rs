@@ -1,4 +1,4 @@
-//! `quorate bench history` and `read`.
+//! `quorate bench history` and `read`: the workloads that read messages.
 
 use clap::ValueEnum;
 use quorate_bench::Report;
@@ -9,7 +9,7 @@ use super::flags::Common;
 use super::workload::{Scene, Workload};
 use crate::cli::exit::Failure;
 
-/// Messages of a room before the load.
+/// The maximum number of messages written to each room before the load starts.
 pub(super) const MESSAGES_MAX: u64 = 100_000_000;
 
 const HISTORY_EXAMPLES: &str = "Examples:
@@ -17,13 +17,14 @@ const HISTORY_EXAMPLES: &str = "Examples:
   quorate bench history --page newest --limit 100 --level local
   quorate bench history --rooms 1 --messages 1000000 --cleanup";
 
-/// What is read, and how fresh it must be.
+/// The flags of the read workloads: how many messages exist, and the read level.
 #[derive(Debug, Clone, clap::Args, Serialize)]
 pub(crate) struct Held {
-    /// Messages that each room is given before
+    /// The number of messages to write to each room before the load starts
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u64).range(1..=MESSAGES_MAX))]
     pub(super) messages: u64,
-    /// linearizable: reflects every acknowledged write; local: what the asked node has
+    /// The read consistency. linearizable: sees every acknowledged write; local: reads one node's data, which may be
+    /// stale
     #[arg(long, value_enum, default_value_t = Level::Linearizable)]
     pub(super) level: Level,
 }
@@ -47,7 +48,7 @@ impl From<Level> for quorate_client::Level {
 #[derive(Debug, Clone, Copy, ValueEnum, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Page {
-    /// Anywhere in the room, a full page
+    /// A full page at a random position in the room
     Any,
     Newest,
 }
@@ -55,10 +56,10 @@ enum Page {
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = HISTORY_EXAMPLES)]
 pub(crate) struct History {
-    /// Messages of a page
+    /// The number of messages per page
     #[arg(long, value_name = "N", default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..=500))]
     limit: u32,
-    /// Which page
+    /// Which page of a room each request reads
     #[arg(long, value_enum, default_value_t = Page::Any)]
     page: Page,
     #[command(flatten)]

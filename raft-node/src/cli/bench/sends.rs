@@ -1,4 +1,4 @@
-//! `quorate bench send` and `batch`.
+//! `quorate bench send` and `batch`: the workloads that send messages.
 
 use std::sync::Arc;
 
@@ -11,17 +11,17 @@ use super::flags::{Common, Http, count};
 use super::workload::{Scene, Workload};
 use crate::cli::exit::Failure;
 
-/// Clients of one WebSocket, where the line does not say how many of these there are.
+/// The number of clients that share one WebSocket, unless `--connections` is given.
 const SOCKET_CLIENTS: u64 = 16;
 
-/// How messages are sent.
+/// The flags that choose how messages are sent.
 #[derive(Debug, Clone, clap::Args, Serialize)]
 struct Sending {
-    /// With an idempotency key each, as the client library sends them
+    /// Send an idempotency key with each request, as the client library does
     #[arg(long)]
     keyed: bool,
-    /// A request of HTTP each, or many at a time over WebSockets: the clients share --connections of them
-    /// [ws: one for 16 clients]
+    /// The transport. http: one HTTP request per send; ws: the clients share WebSockets, one per 16 clients unless
+    /// --connections sets their number
     #[arg(long, value_enum, default_value_t = Over::Http)]
     over: Over,
 }
@@ -37,7 +37,7 @@ impl Sending {
     fn check(&self, common: &Common) -> Result<(), Failure> {
         match self.over == Over::Ws && common.aim.http == Http::Two {
             true => Err(Failure::Usage(
-                "a WebSocket begins as HTTP/1.1: leave --http out".into(),
+                "--over ws needs HTTP/1.1: omit --http".into(),
             )),
             false => Ok(()),
         }
@@ -100,7 +100,7 @@ const BATCH_EXAMPLES: &str = "Examples:
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = BATCH_EXAMPLES)]
 pub(crate) struct Batch {
-    /// Messages of a batch
+    /// The number of messages per batch
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = count(1000))]
     size: u64,
     #[command(flatten)]

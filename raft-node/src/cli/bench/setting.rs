@@ -1,4 +1,4 @@
-//! What every workload has: the nodes that it asks, the rooms that it makes, and how it ends.
+//! The setup and final steps of every workload: choosing nodes, creating and deleting rooms, and printing the results.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,9 +16,9 @@ use crate::cli::Global;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-/// For what is made before and read after the load.
+/// The time-out for setup requests before the load, and for reading back after it.
 const STAGE_DEADLINE: Duration = Duration::from_secs(60);
-/// Users that are made where nothing is said of them.
+/// The number of users to create, unless `--members` is given.
 const MEMBERS: usize = 8;
 
 pub(super) struct Setting {
@@ -30,7 +30,7 @@ pub(super) struct Setting {
 }
 
 impl Setting {
-    /// `at_once`: so many requests may be under way.
+    /// Connects to the cluster and selects the target nodes. `at_once` is the maximum number of requests in flight.
     pub(super) async fn new(aim: &Aim, at_once: usize, global: &Global) -> Result<Self, Failure> {
         let stage_time = Global {
             timeout: None,
@@ -52,7 +52,7 @@ impl Setting {
             Nodes::Followers => url_of(false),
         };
         if nodes.is_empty() {
-            return Err(Failure::no_leader("no node is what --nodes asks for".into()));
+            return Err(Failure::no_leader("no node has the role that --nodes selects".into()));
         }
         let protocol = aim.http.into();
         let connections = aim.connections.map(|connections| connections as usize);
@@ -77,7 +77,7 @@ impl Setting {
         })
     }
 
-    /// Makes the rooms, each with so many messages.
+    /// Creates the users and the rooms, and writes `messages` messages to each room.
     pub(super) async fn stage(&self, rooms: &Rooms, messages: u64) -> Result<Arc<Stage>, Failure> {
         let members = match self.one_user {
             true => 0,
@@ -94,12 +94,12 @@ impl Setting {
         Ok(Arc::new(stage.map_err(client_failure)?))
     }
 
-    /// For a workload that needs no rooms.
+    /// Returns an empty stage, for a workload that needs no rooms.
     pub(super) fn nothing(&self) -> Stage {
         Stage::empty(&self.client, &self.prefix)
     }
 
-    /// Deletes what was made, or says what is left.
+    /// Deletes the test data if `cleanup` is set. Otherwise returns a description of the data that remains.
     pub(super) async fn leave(&self, stage: &Stage, cleanup: bool) -> Result<Option<String>, Failure> {
         if !cleanup {
             return Ok(Some(stage.left()));
@@ -109,9 +109,9 @@ impl Setting {
         Ok(None)
     }
 
-    /// The flags as they were, with the nodes that were asked.
+    /// Returns the flags as JSON, together with the target nodes and this program's version.
     pub(super) fn settings(&self, flags: &impl Serialize) -> Value {
-        let mut settings = serde_json::to_value(flags).expect("flags have no keys but strings");
+        let mut settings = serde_json::to_value(flags).expect("the flags have only string keys");
         settings["asked"] = json!(self.nodes);
         settings["quorate"] = json!(env!("CARGO_PKG_VERSION"));
         settings
@@ -131,7 +131,7 @@ async fn warn_of_quick_builds(http: &Http) {
     }
 }
 
-/// What the cluster refused keeps its own words and exit code.
+/// Converts an error to a `Failure`. A client error keeps its own message and exit code.
 pub(super) fn client_failure(error: anyhow::Error) -> Failure {
     match error.downcast_ref::<quorate_client::Error>() {
         Some(client) => Failure::Client(client.clone()),
@@ -139,20 +139,20 @@ pub(super) fn client_failure(error: anyhow::Error) -> Failure {
     }
 }
 
-/// What is printed: the workload, how it was set up, and what it came to.
+/// The output of a run: the workload's name, its settings and its results.
 #[derive(Serialize)]
 pub(super) struct Printed<'a, R> {
     pub(super) workload: &'a str,
     pub(super) settings: Value,
     #[serde(flatten)]
     pub(super) report: &'a R,
-    /// What the cluster has more than before.
+    /// A description of the test data that remains in the cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) left: Option<String>,
 }
 
 impl<R: Serialize> Printed<'_, R> {
-    /// A table with remarks below it, or JSON.
+    /// Prints a table with remarks below it, or JSON.
     pub(super) fn print(
         &self,
         header: &[&str],
@@ -174,7 +174,7 @@ impl<R: Serialize> Printed<'_, R> {
     }
 }
 
-/// Prints what came of a plan, and fails if anything of it cannot be trusted.
+/// Prints the results of a run. Fails if a response was wrong, no operation succeeded, or the read-back was incomplete.
 pub(super) fn conclude<R: Serialize>(
     printed: &Printed<'_, R>,
     report: &Report,
@@ -189,15 +189,15 @@ pub(super) fn conclude<R: Serialize>(
         return Err(Failure::No(
             500,
             "not_as_acknowledged",
-            format!("{} answers did not hold: see above", report.read_back.lies),
+            format!("{} responses failed verification: see above", report.read_back.lies),
         ));
     }
     if report.times.iter().all(|times| times.percentiles.count == 0) && report.operations == 0 {
-        return Err(Failure::unavailable("not one operation succeeded".into()));
+        return Err(Failure::unavailable("no operation succeeded".into()));
     }
     if report.read_back.unread > 0 {
         return Err(Failure::unavailable(format!(
-            "{} of what was acknowledged could not be read back",
+            "{} acknowledged operations could not be read back",
             report.read_back.unread
         )));
     }

@@ -1,4 +1,4 @@
-//! `quorate bench streams` and `mixed`: requests, with streams open beside them.
+//! `quorate bench streams` and `mixed`: the workloads that send requests while subscribers have streams open.
 
 use quorate_bench::quorate::{self, Deliveries, StreamReport};
 use serde::Serialize;
@@ -9,22 +9,23 @@ use super::setting::client_failure;
 use super::workload::{Scene, Workload};
 use crate::cli::exit::Failure;
 
-/// Sends a second where the line says neither a rate nor clients: some that are delivered to many.
+/// The sends per second if neither `--rate` nor `--clients` is given. It is low because each message is delivered to
+/// many subscribers.
 const STREAMS_RATE: f64 = 100.0;
-/// What the first bytes of a message are for.
-const TOLD_BY: &str = "for the time at which a message was sent";
+/// The reason that the error gives when `--message-bytes` is too small.
+const TOLD_BY: &str = "so that each message can carry its send time";
 
 const STREAMS_EXAMPLES: &str = "Examples:
   quorate bench streams --subscribers 2000 --rooms 20 --rate 50
-  quorate bench streams --subscribers 100 --rooms 1 --clients 16      closed loop: as fast as it goes
+  quorate bench streams --subscribers 100 --rooms 1 --clients 16      send as fast as possible
 
-Each subscriber reads one room. A delivery's time is from when the message was sent until it has come; a
-message that was acknowledged and did not come to everybody is an error of the run.";
+Each subscriber reads one room. A delivery is timed from sending the message until the subscriber
+receives it. The run fails if an acknowledged message does not reach every subscriber of its room.";
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = STREAMS_EXAMPLES)]
 pub(crate) struct Streams {
-    /// Streams that are open, spread over rooms and nodes
+    /// The number of open streams, spread over rooms and nodes
     #[arg(long, value_name = "N", default_value_t = 500, value_parser = subscribers())]
     subscribers: u64,
     #[command(flatten)]
@@ -63,15 +64,15 @@ const MIXED_EXAMPLES: &str = "Examples:
   quorate bench mixed --clients 64
   quorate bench mixed --rate 5000 --subscribers 1000 --duration 1m
 
-The proportions are those that Zulip publishes of its servers' requests: of 888, 440 ask for news of a
-room (GET /events there), 413 look at a room (presence, uploads and opening there, which are not built
-here), 30 read the newest page, and 5 send. Streams are open beside them.
+The mix follows the request statistics that Zulip publishes. Of every 888 requests, 440 poll a room
+for changes (Zulip's GET /events), 413 read a room's details (in place of Zulip's presence, upload
+and page-load requests), 30 read the newest page, and 5 send a message. Streams are open meanwhile.
 https://zulip.readthedocs.io/en/stable/subsystems/performance.html";
 
 #[derive(Debug, clap::Args, Serialize)]
 #[command(after_help = MIXED_EXAMPLES)]
 pub(crate) struct Mixed {
-    /// Streams that are open meanwhile, spread over rooms and nodes
+    /// The number of streams open during the run, spread over rooms and nodes
     #[arg(long, value_name = "N", default_value_t = 100, value_parser = subscribers())]
     subscribers: u64,
     #[command(flatten)]
@@ -114,7 +115,7 @@ fn subscribers() -> clap::builder::RangedU64ValueParser {
     clap::value_parser!(u64).range(0..=quorate_bench::plan::CLIENTS_MAX as u64)
 }
 
-/// In words, a line each.
+/// Formats the delivery statistics as lines of text.
 pub(super) fn delivered(deliveries: &Deliveries) -> Vec<String> {
     let times = &deliveries.times;
     let mut lines = vec![

@@ -67,7 +67,7 @@ fn what_cannot_be_meant_is_refused_before_anything_is_sent() {
 #[test]
 fn the_flags_are_among_what_is_printed() {
     let Bench::Read(read) = parse("quorate bench read --level local --http 2 --warm-up 1.5").expect("a line") else {
-        panic!("it is a read");
+        panic!("expected the read workload");
     };
     let flags = serde_json::to_value(&read).expect("plain JSON");
     assert_eq!(flags["level"], "local");

@@ -1,5 +1,4 @@
-//! What most workloads have in common: rooms are made, a plan is carried out in them, and what came of it is
-//! printed.
+//! The steps that most workloads share: create rooms, run the load plan against them, and print the results.
 
 use std::sync::Arc;
 
@@ -15,27 +14,27 @@ use crate::cli::Global;
 use crate::cli::exit::Failure;
 use crate::cli::output::Output;
 
-/// A workload as its flags are, and how it differs from the others.
+/// A workload, implemented by the struct that holds its flags.
 pub(super) trait Workload: Serialize {
-    /// As on the command line.
+    /// The name of the subcommand.
     const NAME: &'static str;
-    /// What it counts.
+    /// The unit that the workload counts, such as "messages".
     const UNITS: &'static str;
     type Outcome: Outcome;
 
     fn common(&self) -> &Common;
 
-    /// Refuses flags that do not fit each other.
+    /// Rejects invalid combinations of flags.
     fn check(&self) -> Result<(), Failure> {
         Ok(())
     }
 
-    /// Requests a second where the line says neither that nor how many clients there are.
+    /// Returns the requests per second to use if neither `--rate` nor `--clients` is given.
     fn rate(&self) -> Option<f64> {
         None
     }
 
-    /// Messages that each room is given before.
+    /// Returns the number of messages to write to each room before the load starts.
     fn messages(&self) -> u64 {
         0
     }
@@ -43,11 +42,11 @@ pub(super) trait Workload: Serialize {
     async fn work(&self, scene: Scene) -> Result<Self::Outcome, Failure>;
 }
 
-/// What came of a plan.
+/// The results of a workload.
 pub(super) trait Outcome: Serialize {
     fn report(&self) -> &Report;
 
-    /// What stands below the report, a line each.
+    /// Returns extra lines to print below the report.
     fn remarks(&self) -> Vec<String>;
 }
 
@@ -71,7 +70,7 @@ impl Outcome for StreamReport {
     }
 }
 
-/// Where a workload does its work.
+/// Everything that a workload needs to run.
 pub(super) struct Scene {
     pub(super) plan: Plan,
     pub(super) http: Arc<Http>,
@@ -80,13 +79,13 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    /// Carries out the plan.
+    /// Runs the load plan against `target`.
     pub(super) async fn drive(self, target: impl Target) -> Result<Report, Failure> {
         Ok(run(Arc::new(target), self.plan, self.live).await)
     }
 }
 
-/// From the flags to what is printed.
+/// Runs a workload from start to finish: checks its flags, creates the rooms, runs the load, and prints the results.
 pub(super) async fn perform<W: Workload>(workload: W, global: &Global, output: &Output) -> Result<(), Failure> {
     let Common { load, rooms, aim } = workload.common();
     workload.check()?;
@@ -113,7 +112,7 @@ pub(super) async fn perform<W: Workload>(workload: W, global: &Global, output: &
     conclude(&printed, outcome.report(), W::UNITS, outcome.remarks(), output)
 }
 
-/// Shows what goes on while a plan is carried out.
+/// Runs `work` while showing its progress.
 pub(super) async fn shown<T>(plan: Plan, units: &'static str, work: impl AsyncFnOnce(Arc<Live>) -> T) -> T {
     let live = Arc::new(Live::default());
     let _progress = Progress::new(live.clone(), units, Some(plan.warm_up + plan.duration));

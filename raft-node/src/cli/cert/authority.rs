@@ -1,7 +1,7 @@
-//! The authority in a folder of certificates: making it, issuing with it, and replacing it.
+//! Creates, uses and replaces the certificate authority in a certificate directory.
 //!
-//! `ca.crt` holds all authorities that count, and `ca.key` the key of the one that issues. During a change the files from
-//! before it are kept as `ca-old.crt` and `ca-old.key`.
+//! `ca.crt` holds all trusted authorities, and `ca.key` holds the key of the one that issues certificates. While the
+//! authority is being replaced, the previous files are kept as `ca-old.crt` and `ca-old.key`.
 
 use std::fs::{self, OpenOptions};
 use std::io::Write;
@@ -25,22 +25,22 @@ use rustls::server::ParsedCertificate;
 
 use super::Node;
 
-/// In each certificate, for probes, proxies and people on the node's own machine.
+/// The hosts added to every node certificate, for probes, proxies and people on the node's own machine.
 const LOCAL_HOSTS: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
-/// An authority lasts longer than any of the machines.
+/// The validity of an authority in days, chosen to outlast the machines.
 pub(super) const CA_DAYS: u32 = 3650;
-/// Permissions of certificates, which everybody may see.
+/// The file mode of certificates, which anyone may read.
 pub(super) const PUBLIC: u32 = 0o644;
-/// Permissions of keys.
+/// The file mode of private keys.
 pub(super) const SECRET: u32 = 0o600;
-/// Clocks of machines differ, at worst by a time zone and a day.
+/// How far a certificate's start is backdated. A machine's clock may be off by as much as a day plus a time zone.
 const BEFORE: Duration = Duration::from_secs(48 * 3600);
 
 const END: &str = "-----END CERTIFICATE-----";
 
 pub(super) struct Authority {
     issuer: Issuer<'static, KeyPair>,
-    /// Its own certificate, in PEM.
+    /// The authority's own certificate, in PEM.
     certificate: String,
     expires_s: i64,
 }
@@ -56,17 +56,19 @@ pub(super) fn create(dir: &Path) -> anyhow::Result<()> {
     write(&dir.join("ca.crt"), &certificate, PUBLIC)
 }
 
-/// Makes an authority that issues from now on, and that counts beside the present one. The present key may be lost.
+/// Creates a new authority, which issues all further certificates. The old authority stays trusted. This works even if
+/// the old key is lost.
 pub(super) fn add(dir: &Path) -> anyhow::Result<()> {
     ensure!(
         !dir.join("ca-old.crt").exists(),
-        "the authority in {} is being changed already: go on with --renew, then --retire-authority",
+        "the authority in {} is already being replaced: continue with --renew, then --retire-authority",
         dir.display()
     );
     let old = read(&dir.join("ca.crt"))?;
     pem::certificates(old.as_bytes()).map_err(|why| anyhow!("{}: {why}", dir.join("ca.crt").display()))?;
     let (certificate, key) = new_authority()?;
-    // In this order, an interruption leaves the old authority working, and `retire` undoes the rest.
+    // With this order of writes, an interruption leaves the old authority working, and `retire` undoes the partial
+    // change.
     if dir.join("ca.key").exists() {
         write(&dir.join("ca-old.key"), &read(&dir.join("ca.key"))?, SECRET)?;
     }
@@ -75,11 +77,11 @@ pub(super) fn add(dir: &Path) -> anyhow::Result<()> {
     write(&dir.join("ca.key"), &key, SECRET)
 }
 
-/// Leaves only the authority that issues, once it has issued the certificates of all nodes in the folder.
+/// Removes all authorities except the issuing one. Fails unless it has issued all node certificates in the directory.
 pub(super) fn retire(dir: &Path) -> anyhow::Result<()> {
     ensure!(
         dir.join("ca-old.crt").exists(),
-        "there is no old authority in {}: a change begins with --add-authority",
+        "there is no old authority in {}: run --add-authority first",
         dir.display()
     );
     let authority = Authority::open(dir)?;
@@ -91,8 +93,8 @@ pub(super) fn retire(dir: &Path) -> anyhow::Result<()> {
     }
     ensure!(
         behind.is_empty(),
-        "these are not valid under the new authority: {}. Renew them with --renew and give them to their nodes; delete \
-         those of nodes that are gone",
+        "these certificates are not valid under the new authority: {}. Renew them with --renew and copy them to \
+         their nodes; delete those of removed nodes",
         behind.join(", ")
     );
     write(&dir.join("ca.crt"), &authority.certificate, PUBLIC)?;
@@ -122,7 +124,7 @@ fn read(file: &Path) -> anyhow::Result<String> {
 }
 
 impl Authority {
-    /// The one in `ca.crt` that `ca.key` belongs to.
+    /// Opens the authority in `ca.crt` that matches `ca.key`.
     pub(super) fn open(dir: &Path) -> anyhow::Result<Self> {
         let (cert_file, key_file) = (dir.join("ca.crt"), dir.join("ca.key"));
         let (all, key) = (read(&cert_file)?, read(&key_file)?);
@@ -131,7 +133,7 @@ impl Authority {
         let with_key = |text| Some((text, certified(str::as_bytes(text), key.as_bytes()).ok()?));
         let Some((text, own)) = all.split_inclusive(END).find_map(with_key) else {
             bail!(
-                "{} belongs to no certificate in {}",
+                "{} does not match any certificate in {}",
                 key_file.display(),
                 cert_file.display()
             );
@@ -139,13 +141,13 @@ impl Authority {
         let key = KeyPair::try_from(&der).map_err(|_| anyhow!("{}: this key cannot sign", key_file.display()))?;
         let issuer = Issuer::from_ca_cert_der(&own.cert[0], key);
         Ok(Self {
-            issuer: issuer.with_context(|| format!("{} is no authority's certificate", cert_file.display()))?,
+            issuer: issuer.with_context(|| format!("{} is not a CA certificate", cert_file.display()))?,
             certificate: format!("{}\n", text.trim()),
             expires_s: facts(&own.cert[0]).map_err(anyhow::Error::msg)?.expires_s,
         })
     }
 
-    /// Whether the certificate in this PEM text is valid now, under this authority alone.
+    /// Returns whether the certificate in this PEM text is currently valid and signed by this authority.
     fn has_issued(&self, text: &str) -> bool {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(pem::certificates(self.certificate.as_bytes()).unwrap_or_default());
@@ -157,7 +159,7 @@ impl Authority {
         })
     }
 
-    /// A certificate and its key.
+    /// Issues a certificate for a node. Returns the certificate and its key, in PEM.
     pub(super) fn issue(&self, node: &Node, days: u32) -> anyhow::Result<[String; 2]> {
         let mut names = vec![host_of(node.id)];
         for host in node.hosts.iter().map(String::as_str).chain(LOCAL_HOSTS) {
@@ -172,7 +174,7 @@ impl Authority {
         params.not_after = params.not_after.min(end);
         params.use_authority_key_identifier_extension = true;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        // A node is both, to other nodes.
+        // A node acts as both a TLS server and a TLS client towards other nodes.
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &self.issuer)?;
@@ -180,10 +182,10 @@ impl Authority {
     }
 }
 
-/// A certificate and its key.
+/// Generates a self-signed authority. Returns its certificate and its key, in PEM.
 fn new_authority() -> anyhow::Result<(String, String)> {
     let mut params = CertificateParams::new([])?;
-    // Authorities of the same name are confused with each other, and errors then speak of signatures.
+    // Use a unique name. Verifiers confuse authorities that share a name, and then report misleading signature errors.
     name(&mut params, &format!("Quorate CA {:08x}", rand::random::<u32>()));
     valid_for(&mut params, CA_DAYS);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
@@ -204,11 +206,11 @@ fn valid_for(params: &mut CertificateParams, days: u32) {
     params.not_after = epoch + now + Duration::from_secs(u64::from(days) * 24 * 3600);
 }
 
-/// Writes the whole file or none, and puts it in the place of an earlier one.
+/// Writes a file atomically, replacing any existing one.
 pub(super) fn write(file: &Path, content: &str, mode: u32) -> anyhow::Result<()> {
     let new = file.with_extension("new");
     let written = || {
-        // Left by a run that was cut off; it may be readable by others.
+        // An interrupted run may have left this file, and its mode may let others read it.
         if new.exists() {
             fs::remove_file(&new)?;
         }

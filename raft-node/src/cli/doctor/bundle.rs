@@ -1,4 +1,5 @@
-//! `doctor --bundle`: one JSON file for a bug report. It has the nodes' addresses, but no secrets, user names or messages.
+//! `doctor --bundle`: writes one JSON file for a bug report. It contains the nodes' addresses, but no secrets, user
+//! names or messages.
 
 use std::fs::File;
 use std::io::Write;
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 use super::rules::BACKUP_OVERDUE;
 use super::{Examination, Finding, Node};
 
-/// The location of a backup is what an operator typed, so it may hold a password.
+/// The placeholder for a backup's destination. An operator typed the destination, so it may contain a password.
 const HIDDEN: &str = "(left out)";
 
 pub(super) fn write(path: &Path, examination: &Examination, findings: &[Finding]) -> anyhow::Result<()> {

@@ -1,14 +1,14 @@
-//! What answers at each of `--endpoints`, and which cluster is examined if they lead to several.
+//! Queries each of `--endpoints`, and chooses the cluster to examine if they belong to different clusters.
 
 use futures::future::join_all;
 use quorate_client::Client;
 use quorate_client::wire::Cluster;
 
-/// One of `--endpoints` at which a node has answered.
+/// An address from `--endpoints` at which a node responded.
 #[derive(Debug)]
 pub(super) struct Endpoint {
     pub(super) url: String,
-    /// None: it refuses the token.
+    /// The cluster as this node sees it, or `None` if the node rejects the token.
     pub(super) view: Option<Cluster>,
 }
 
@@ -24,14 +24,15 @@ pub(super) async fn ask_all(client: &Client) -> Vec<Endpoint> {
     join_all(asked).await.into_iter().flatten().collect()
 }
 
-/// The URLs of the cluster that most endpoints lead to. Nodes that know a leader come first. Empty if no node has a cluster.
+/// Returns the URLs of the cluster that most endpoints belong to, with nodes that know a leader first. The result is
+/// empty if no node belongs to a cluster.
 pub(super) fn of_main_cluster(endpoints: &[Endpoint]) -> Vec<&str> {
     let views = endpoints
         .iter()
         .filter_map(|at| Some((at.url.as_str(), at.view.as_ref()?)));
     let mut views: Vec<(&str, &Cluster)> = views.filter(|(_, view)| !view.nodes.is_empty()).collect();
     let ids: Vec<&String> = views.iter().map(|(_, view)| &view.cluster_id).collect();
-    // In a tie it is the first one, and `max_by_key` takes the last.
+    // The first cluster should win a tie. `max_by_key` returns the last maximum, so iterate in reverse.
     let main = ids
         .iter()
         .rev()

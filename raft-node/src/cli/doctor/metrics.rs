@@ -1,4 +1,4 @@
-//! A node's `/metrics`, read back from Prometheus's text format.
+//! Parses a node's `/metrics`, which is in the Prometheus text format.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub(super) struct Sample {
 }
 
 impl Metrics {
-    /// Leaves out comments, and lines that it cannot read.
+    /// Parses the text, skipping comments and malformed lines.
     pub(super) fn parse(text: &str) -> Self {
         let lines = text.lines().filter(|line| !line.starts_with('#'));
         Self(lines.filter_map(Sample::parse).collect())
@@ -26,14 +26,14 @@ impl Metrics {
         self.0.iter().filter(move |sample| sample.name == name)
     }
 
-    /// None if the node's build does not have this metric.
+    /// Returns the metric's first value, or `None` if the node does not report this metric.
     pub(super) fn value(&self, name: &str) -> Option<f64> {
         self.all(name).next().map(|sample| sample.value)
     }
 }
 
 impl Sample {
-    /// Empty if the sample has no such label.
+    /// Returns a label's value, or an empty string if the sample has no such label.
     pub(super) fn label(&self, name: &str) -> &str {
         self.labels.get(name).map_or("", String::as_str)
     }
@@ -43,7 +43,7 @@ impl Sample {
         let (name, mut rest) = series.split_once('{').unwrap_or((series, ""));
         let mut labels = BTreeMap::new();
         while let Some((label, quoted)) = rest.split_once('=') {
-            // The three escapes of this format are also JSON's.
+            // The three escape sequences of label values are also valid in JSON, so a JSON parser can read them.
             let mut strings = serde_json::Deserializer::from_str(quoted).into_iter();
             labels.insert(label.trim_start_matches(',').to_owned(), strings.next()?.ok()?);
             rest = &quoted[strings.byte_offset()..];

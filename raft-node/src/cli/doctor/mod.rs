@@ -1,4 +1,4 @@
-//! `quorate doctor`: asks all nodes, and says what is wrong and what to do.
+//! `quorate doctor`: examines all nodes, and reports each problem with advice on how to fix it.
 
 mod bundle;
 mod endpoints;
@@ -21,51 +21,55 @@ use super::output::{Output, visible};
 
 const EXAMPLES: &str = "\
 Examples:
-  quorate doctor                        prints nothing and ends with 0 if all is well
-  quorate doctor --bundle report.json   also writes what a bug report needs
+  quorate doctor                        prints nothing and exits with 0 if all is well
+  quorate doctor --bundle report.json   also writes a file to attach to a bug report
 
-It looks at nodes that are down, behind or refused, links between nodes, clocks, names, open files, root tokens,
-certificates, disks, uploaded files, the audit and scheduled backups. It compares the clusters at all --endpoints, and
-the nodes' lists of members, settings, authorities and versions. It changes nothing.
-It reads /metrics at each node, so run it where it can reach the nodes themselves and not only a proxy.
+The command looks for nodes that are down, lagging or refused by the cluster. It checks links
+between nodes, clocks, DNS names, open-file limits, root tokens, certificates, disks, uploaded
+files, the audit log and scheduled backups. It also checks that all --endpoints belong to one
+cluster, and that the nodes agree on membership, settings, certificate authorities and versions.
 
-Ends with 1 if it finds anything.";
+It changes nothing. It reads /metrics from each node, so run it where it can reach the nodes
+directly, not only through a proxy.
+
+It exits with 1 if it finds a problem.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Doctor {
-    /// Write the findings, and each node's view and metrics, to this new file. It holds no secrets, user names or messages
+    /// Write the findings, and each node's cluster status and metrics, to this file, which must not exist yet. The file
+    /// contains no secrets, user names or messages
     #[arg(long, value_name = "FILE")]
     bundle: Option<PathBuf>,
 }
 
-/// What one node says of itself.
+/// The data collected from one node.
 #[derive(Debug)]
 struct Node {
     id: u64,
     metrics: Metrics,
-    /// Why it is not ready, if it is not.
+    /// The reason why the node is not ready, or `None` if it is ready.
     unready: Option<String>,
-    /// The cluster as this node sees it. None: it refuses the token.
+    /// The cluster as this node sees it, or `None` if the node rejects the token.
     view: Option<Cluster>,
 }
 
-/// What all nodes have said.
+/// The data collected from all nodes.
 #[derive(Debug)]
 struct Examination {
-    /// The cluster that most endpoints lead to, as one of its nodes sees it.
+    /// The cluster that most endpoints belong to, as one of its nodes sees it.
     cluster: Cluster,
     endpoints: Vec<Endpoint>,
     nodes: Vec<Node>,
-    /// The nodes that did not answer this command, each with the cause.
+    /// The nodes that did not respond to this command, each with the error.
     silent: Vec<(u64, String)>,
     now: Timestamp,
 }
 
-/// Something that is wrong.
+/// A problem that was found, with advice on how to fix it.
 #[derive(Debug, Serialize)]
 struct Finding {
-    /// For scripts, such as `clock`.
+    /// The code of the problem for scripts, such as `clock`.
     kind: &'static str,
     #[serde(skip_serializing_if = "Option::is_none")]
     node: Option<u64>,
@@ -77,7 +81,7 @@ impl Doctor {
     pub(crate) async fn run(self, client: Client, output: &Output) -> Result<(), Failure> {
         let examination = examine(&client).await.map_err(|failure| {
             let hint =
-                "nothing was examined or written: check --endpoints, --token and --ca-file, and that a node runs";
+                "nothing was examined or written: check --endpoints, --token and --ca-file, and that a node is running";
             failure.midway(hint.to_owned())
         })?;
         let findings = rules::findings(&examination);

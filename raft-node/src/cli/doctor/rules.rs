@@ -1,4 +1,4 @@
-//! What counts as a problem, and what to do about it. The thresholds are those of `alerts.yaml`.
+//! The checks of `quorate doctor`, and the advice for each problem. The thresholds match those in `alerts.yaml`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ const DAY_S: f64 = 86_400.0;
 const CERTIFICATE_DAYS_MIN: f64 = 14.0;
 const AUDIT_STALL_MAX_S: f64 = 60.0;
 
-/// Those of the cluster first, then each node's.
+/// Runs all checks. Returns the cluster-wide findings first, then those of each node.
 pub(super) fn findings(examination: &Examination) -> Vec<Finding> {
     let mut found = Findings::default();
     check_views(examination, &mut found);
@@ -64,7 +64,7 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
         found.add(
             "no_leader",
             "there is no leader, so nobody can write",
-            "Start enough nodes for a majority. If they are lost for good, see `quorate recover --help`.",
+            "Start enough nodes for a majority. If they are lost permanently, see `quorate recover --help`.",
         );
     }
     let voters = cluster.nodes.iter().filter(|node| node.role == "voter").count();
@@ -78,7 +78,7 @@ fn check_voters(Examination { cluster, .. }: &Examination, found: &mut Findings)
 }
 
 fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings) {
-    // The nodes that have each value of each setting.
+    // For each setting, the nodes grouped by their value.
     let mut settings = BTreeMap::<&str, BTreeMap<&str, Vec<u64>>>::new();
     let mut versions = BTreeMap::<&str, Vec<u64>>::new();
     let mut authorities = BTreeMap::<u64, Vec<u64>>::new();
@@ -109,8 +109,8 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
         let groups: Vec<String> = authorities.values().map(|ids| named(ids)).collect();
         found.add(
             "authority",
-            format!("these groups trust different authorities: {}", groups.join("; ")),
-            "Copy the same --peer-tls-ca file to all nodes. They take it without a restart.",
+            format!("these groups of nodes trust different authorities: {}", groups.join("; ")),
+            "Copy the same --peer-tls-ca file to all nodes. They load it without a restart.",
         );
     }
     if versions.len() > 1 {
@@ -123,7 +123,7 @@ fn check_settings(Examination { nodes, .. }: &Examination, found: &mut Findings)
 }
 
 fn check_backups(Examination { nodes, now, .. }: &Examination, found: &mut Findings) {
-    // All nodes show the same, once they have caught up.
+    // All nodes report the same backups once they have caught up, so one ready node is enough.
     let Some(node) = nodes.iter().min_by_key(|node| node.unready.is_some()) else {
         return;
     };
@@ -136,13 +136,15 @@ fn check_backups(Examination { nodes, now, .. }: &Examination, found: &mut Findi
             found.add(
                 BACKUP_OVERDUE,
                 format!("the newest backup in {location} is {hours:.0} hours old, so its schedule has stopped"),
-                "Start `quorate backup create --every` again. If that location is given up, run `quorate backup unschedule`.",
+                "Start `quorate backup create --every` again. If that destination is no longer used, run \
+                 `quorate backup unschedule`.",
             );
         }
     }
 }
 
-/// Whether the node runs, is current, and reaches the others. Only the first cause is named, because it explains the rest.
+/// Checks that the node is running, is up to date, and can be reached by the others. Only the first problem is
+/// reported, because it explains the rest.
 fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Findings) {
     let is_unreachable = |node: &ClusterNode| node.state == "unreachable";
     let views = || {
@@ -165,10 +167,11 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
         .collect();
 
     if let Some(problem) = problem.filter(|_| silence.is_some() && is_unreachable(member)) {
-        let advice = "Keep its directory, and export lost writes from it if its last log line says so. Then run `quorate node replace`.";
+        let advice = "Keep its data directory. If its last log line mentions lost writes, export them from that \
+                      directory. Then run `quorate node replace`.";
         found.add("refused", problem, advice);
     } else if silence.is_some() && is_unreachable(member) {
-        let advice = "Start it. If it ends, or runs with an empty directory and cannot join, its log says why.";
+        let advice = "Start it. If it exits, or has an empty data directory and cannot join, its log says why.";
         found.add("down", "it answers neither the other nodes nor this command", advice);
     } else if let Some((_, cause)) = silence {
         found.add(
@@ -183,12 +186,12 @@ fn check_member(examination: &Examination, member: &ClusterNode, found: &mut Fin
             "Check that address, firewalls and the peer certificates. The logs of both sides give the cause.",
         );
     } else if let Some(problem) = problem {
-        let advice = "Wait if it has just started. Else look at its log, its disk and its link to the leader.";
+        let advice = "Wait if it has just started. Otherwise check its log, its disk and its link to the leader.";
         found.add("behind", problem, advice);
     } else if let Some(why) = node.and_then(|node| node.unready.as_ref())
         && examination.cluster.leader.is_some()
     {
-        let advice = "Wait if it has just started. Else look at its log.";
+        let advice = "Wait if it has just started. Otherwise check its log.";
         found.add("not_ready", format!("it is not ready: {why}"), advice);
     }
     if node.is_some_and(|node| node.view.is_none()) {
@@ -214,7 +217,7 @@ fn check_machine(Node { metrics, .. }: &Node, found: &mut Findings) {
     if value("quorate_peer_names_unresolved") > 0.0 {
         found.add(
             "names",
-            "it cannot resolve the name of a member, and will not find that member at a new address",
+            "it cannot resolve the name of a member, and will not find that member if its address changes",
             "Fix the name server or the name. The node's log says which name fails.",
         );
     }
@@ -242,7 +245,7 @@ fn check_root_tokens(Node { metrics, .. }: &Node, found: &mut Findings) {
     if metrics.value("quorate_root_token_file_rejected") > Some(0.0) {
         found.add(
             "token",
-            "it cannot use its root token's file, so it accepts the earlier tokens and would not start again",
+            "it cannot use its root token's file, so it still accepts the earlier tokens and would fail to restart",
             "Run `quorate serve --check` with its settings to see the cause.",
         );
     } else if let Some(tokens) = metrics.value("quorate_root_tokens").filter(|tokens| *tokens > 1.0) {
@@ -262,7 +265,7 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
             found.add(
                 "certificate",
                 format!("its {} certificate {when}", sample.label("port")),
-                "Renew it, for example with `quorate cert --renew ID=HOST`. The node takes the new files without a restart.",
+                "Renew it, for example with `quorate cert --renew ID=HOST`. The node needs no restart.",
             );
         }
     }
@@ -273,7 +276,7 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
         found.add(
             "certificate",
             format!(
-                "it has refused the new files of its {} certificate, and goes on with the earlier ones",
+                "it has refused the new files of its {} certificate, and still uses the earlier ones",
                 sample.label("port")
             ),
             "Replace them before it restarts. Its log gives the cause, and so does `quorate serve --check` with its settings.",
@@ -282,7 +285,7 @@ fn check_certificates(Node { metrics, .. }: &Node, now_s: f64, found: &mut Findi
 }
 
 fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found: &mut Findings) {
-    // Only the node that led the last comparison shows its result.
+    // Only the node that led the last state comparison reports its result, so check the metrics of all nodes.
     let compared = examination
         .nodes
         .iter()
@@ -296,16 +299,16 @@ fn check_data(examination: &Examination, Node { id, metrics, .. }: &Node, found:
         found.add("state", "its data differs from that of the other nodes", advice);
     }
     if let Some(missing) = metrics.value("quorate_files_missing").filter(|missing| *missing > 0.0) {
-        let advice = "Start all nodes, and make room on its disk. Its log says what it cannot get.";
+        let advice = "Start all nodes, and free up space on its disk. Its log says which files it cannot fetch.";
         found.add("files", format!("it lacks {missing} uploaded files"), advice);
     }
     if metrics.value("quorate_audit_stalled_seconds") > Some(AUDIT_STALL_MAX_S) {
-        let advice = "Make room for the audit file, or fix the program that reads it.";
+        let advice = "Free up disk space for the audit file, or fix the program that reads it.";
         found.add("audit", "it cannot write the audit", advice);
     }
 }
 
-/// `node 2`, or `nodes 1, 3`.
+/// Formats node ids as `node 2` or `nodes 1, 3`.
 fn named(ids: &[u64]) -> String {
     let list: Vec<String> = ids.iter().map(u64::to_string).collect();
     format!("node{} {}", if ids.len() == 1 { "" } else { "s" }, list.join(", "))
@@ -322,7 +325,7 @@ mod tests {
 
     const HEALTHY: &str = "quorate_setting_info{name=\"search\",value=\"on\"} 1\nquorate_build_info{version=\"1\"} 1";
 
-    /// Three healthy nodes, a million seconds after 1970.
+    /// Returns three healthy nodes, examined at Unix time 1,000,000.
     fn healthy() -> Examination {
         let member = |id| json!({"id": id, "client_url": "", "peer_addr": "", "role": "voter", "state": "follower", "last_log": 1, "applied": 1, "lag": 0});
         let cluster = json!({"cluster_id": "c", "version": 4, "nodes": [member(1), member(2), member(3)], "leader": 1, "term": 1, "failures_tolerated": 1, "changes": []});

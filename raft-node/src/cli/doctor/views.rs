@@ -1,4 +1,4 @@
-//! Whether all nodes and endpoints speak of the same cluster and the same members.
+//! Checks that all nodes and endpoints report the same cluster and the same membership.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +21,7 @@ pub(super) fn check_views(examination: &Examination, found: &mut Findings) {
                 "the node at {} refuses the token that another node accepts",
                 endpoint.url
             ),
-            "Check that this address in --endpoints is of the same cluster.",
+            "Check that this address in --endpoints belongs to the same cluster.",
         );
     }
     let of_nodes = examination
@@ -29,7 +29,7 @@ pub(super) fn check_views(examination: &Examination, found: &mut Findings) {
         .iter()
         .map(|node| (format!("node {}", node.id), &node.view));
     let of_others = others().map(|at| (format!("the node at {}", at.url), &at.view));
-    // Who has each list of members.
+    // The nodes, grouped by the membership that they report.
     let mut lists = BTreeMap::<String, Vec<String>>::new();
     for (who, view) in of_nodes.chain(of_others) {
         match view {
@@ -37,7 +37,7 @@ pub(super) fn check_views(examination: &Examination, found: &mut Findings) {
             Some(view) if view.nodes.is_empty() => found.add(
                 "other_cluster",
                 format!("{who} has an empty directory, and belongs to no cluster yet"),
-                "Wait if it is joining. Else its log says why it cannot join.",
+                "Wait if it is joining. Otherwise its log says why it cannot join.",
             ),
             Some(view) if view.cluster_id != cluster.cluster_id => found.add(
                 "other_cluster",
@@ -54,7 +54,8 @@ pub(super) fn check_views(examination: &Examination, found: &mut Findings) {
         found.add(
             "members",
             format!("the nodes disagree on the members: {}", each.collect::<Vec<_>>().join("; ")),
-            "Wait if a node is being added or removed. Else a node is cut off from the leader, or was removed and still runs.",
+            "Wait if a node is being added or removed. Otherwise a node is cut off from the leader, or was removed \
+             but is still running.",
         );
     }
 }
@@ -74,7 +75,8 @@ mod tests {
     use super::super::{examine, rules};
     use crate::cli::testing::{refusal, serve, serve_as};
 
-    /// A node of this cluster that knows only itself, under this id. Without an id it has an empty directory.
+    /// Starts a mock node with this id, which reports itself as the cluster's only node. Without an id, it acts like a
+    /// node with an empty data directory.
     async fn node(cluster_id: &'static str, id: Option<u64>) -> String {
         let own = Arc::new(OnceLock::<String>::new());
         let url = own.clone();

@@ -1,24 +1,24 @@
-//! From a log's clock, which shows no day, to times.
+//! Derives full timestamps for log lines that show only a time of day.
 //!
-//! A clock that steps back has passed midnight, or somebody has set it. With a clock of 24 hours the
-//! length of the step tells them apart; a clock of 12 hours also steps back at noon.
+//! If the time steps back, either midnight has passed or somebody has adjusted the clock. With a 24-hour clock, the
+//! size of the step distinguishes the two. A 12-hour clock also steps back at noon.
 
 use jiff::ToSpan;
 use jiff::civil::{Date, Time};
 
 use super::stamp::{Day, Stamp};
 
-/// Seconds since midnight, as a line's clock shows them.
+/// The time of day that a line shows, in seconds since midnight.
 pub(crate) type Shown = u32;
 
 const HOUR: i64 = 3600;
 const HALF_DAY: i64 = 12 * HOUR;
 const DAY: i64 = 2 * HALF_DAY;
-/// Summer time ends with a step back of one hour, in one place of the world of two. A longer step is
-/// a quiet night.
+/// The longest step back that counts as a clock adjustment. The end of summer time sets clocks back by one hour, or by
+/// two in one part of the world. A longer step means that a night passed without messages.
 const SET_BACK_MAX: i64 = 2 * HOUR;
 
-/// How many hours the clock of a log counts.
+/// Whether a log uses a 12-hour or a 24-hour clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Hours {
     #[default]
@@ -27,7 +27,8 @@ pub(crate) enum Hours {
 }
 
 impl Hours {
-    /// One hour that only a clock of 24 hours has settles it for the whole log.
+    /// Takes one line's time into account. A single hour of 0 or above 12 proves that the whole log uses a 24-hour
+    /// clock.
     pub(crate) fn see(&mut self, shown: Shown) {
         let hour = i64::from(shown) / HOUR;
         if hour == 0 || hour > 12 {
@@ -36,14 +37,14 @@ impl Hours {
     }
 }
 
-/// Follows the clock of a log from its first line.
+/// Tracks the current date and time while a log is read from its first line.
 #[derive(Debug)]
 pub(crate) struct Clock {
     hours: Hours,
     date: Date,
-    /// What the last clock showed; None where the next one is no step from it.
+    /// The last time of day that the log showed. `None` if the next time must not be compared with it.
     before: Option<i64>,
-    /// Seconds from the date's midnight to the last line.
+    /// The seconds from midnight at the start of `date` to the last line.
     seconds: i64,
 }
 
@@ -57,8 +58,8 @@ impl Clock {
         }
     }
 
-    /// The time of the next line, as RFC 3339. A line without a clock has the time of the one before
-    /// it; at the beginning, that is midnight. A day that the line names counts more than any step.
+    /// Returns the timestamp of the next line in RFC 3339 format. A line without a time gets that of the previous line,
+    /// or midnight at the start of the log. An explicit date in the line overrides the inferred date.
     pub(crate) fn next(&mut self, stamp: Stamp) -> String {
         if let Some(day) = stamp.day {
             self.date = self.date_of(day);
@@ -71,7 +72,8 @@ impl Clock {
                 None => self.seconds - self.seconds.rem_euclid(DAY),
             };
             self.seconds = ahead + shown;
-            // Programs with a clock of 12 hours still write 24 where they name the day.
+            // Programs with a 12-hour clock still use 24-hour times in dated lines, so the next line cannot be compared
+            // with this one.
             self.before = (stamp.day.is_none() || self.hours == Hours::TwentyFour).then_some(shown);
         }
         let midnight = self.date.to_datetime(Time::midnight());
@@ -79,7 +81,7 @@ impl Clock {
         time.strftime("%Y-%m-%dT%H:%M:%S.000Z").to_string()
     }
 
-    /// Without a year it is the day that is nearest to the line before.
+    /// Resolves `day` to a date. If it has no year, picks the year that puts it closest to the current date in the log.
     fn date_of(&self, day: Day) -> Date {
         let (month, day) = match day {
             Day::Date(date) => return date,
@@ -92,10 +94,11 @@ impl Clock {
     }
 }
 
-/// What a step back by so many seconds (forward, if negative) adds to all later times.
+/// Returns the seconds to add to all later times when the clock steps back by `back` seconds. A negative `back` is a
+/// step forward.
 fn passed(hours: Hours, back: i64) -> i64 {
     match hours {
-        // Set back over midnight: the day before goes on.
+        // The clock was set back across midnight, so the previous day continues.
         Hours::TwentyFour if back < SET_BACK_MAX - DAY => -DAY,
         Hours::TwentyFour if back <= SET_BACK_MAX => 0,
         Hours::TwentyFour => DAY,
@@ -109,8 +112,8 @@ fn passed(hours: Hours, back: i64) -> i64 {
 mod tests {
     use super::*;
 
-    /// The times of lines that show these clocks ("-" for none), from 31 December 2004 on, without
-    /// their seconds.
+    /// Returns the timestamps, without year and seconds, for lines that show these times of day ("-" for none). The log
+    /// starts on 31 December 2004.
     fn times(clocks: &str) -> String {
         let shown = |clock: &str| {
             let (hours, minutes) = clock.split_once(':')?;
@@ -138,7 +141,7 @@ mod tests {
                 "12:01 13:00 23:59 00:00",
                 "12-31_12:01 12-31_13:00 12-31_23:59 01-01_00:00",
             ),
-            // Quiet nights: the morning after is earlier in the day than the evening.
+            // Nights without messages: the next line has an earlier time of day.
             (
                 "08:15 18:00 08:15 18:00 09:00",
                 "12-31_08:15 12-31_18:00 01-01_08:15 01-01_18:00 01-02_09:00",
@@ -152,21 +155,21 @@ mod tests {
     #[test]
     fn a_clock_of_24_hours_that_was_set_keeps_its_hour() {
         for (clocks, expected) in [
-            // A corrected minute, and the end of summer time.
+            // A correction by one minute, then the end of summer time.
             ("15:00 14:59 15:01", "12-31_15:00 12-31_14:59 12-31_15:01"),
             (
                 "00:30 02:59 02:00 23:00",
                 "12-31_00:30 12-31_02:59 12-31_02:00 12-31_23:00",
             ),
             ("14:00 12:00", "12-31_14:00 12-31_12:00"),
-            // Set back over midnight, and on to midnight once more.
+            // The clock is set back across midnight, and then passes midnight again.
             (
                 "23:59 00:01 23:58 00:00",
                 "12-31_23:59 01-01_00:01 12-31_23:58 01-01_00:00",
             ),
             ("00:30 22:30 22:31", "12-31_00:30 12-31_22:30 12-31_22:31"),
             ("00:30 22:31", "12-31_00:30 12-30_22:31"),
-            // The first clock is no step.
+            // The first time in a log does not count as a step.
             ("23:30 23:31", "12-31_23:30 12-31_23:31"),
         ] {
             assert_eq!(times(clocks), expected);
@@ -195,7 +198,7 @@ mod tests {
         let of_year = |month, day| Some(Day::OfYear { month, day });
         let hour = |hour: Shown| Some(hour * 3600);
         for (hours, stamps, expected) in [
-            // A day changes; its first line comes late.
+            // A date line, followed by a first message late on that day.
             (
                 Hours::TwentyFour,
                 vec![
@@ -206,13 +209,13 @@ mod tests {
                 ],
                 "2004-12-31T09 2005-02-01T00 2005-02-01T23 2005-02-02T01",
             ),
-            // A program ends before midnight and goes on after it.
+            // A dated line before midnight, followed by an undated line after midnight.
             (
                 Hours::TwentyFour,
                 vec![(date("2005-02-01"), hour(23)), (None, hour(0))],
                 "2005-02-01T23 2005-02-02T00",
             ),
-            // New year, and the last day of the year once more.
+            // Dates without a year: into the new year, then back to 31 December.
             (
                 Hours::TwentyFour,
                 vec![
@@ -222,7 +225,7 @@ mod tests {
                 ],
                 "2004-12-31T23 2005-01-01T01 2004-12-31T22",
             ),
-            // A morning that shows only hours of both clocks.
+            // A morning whose hours fit both a 12-hour and a 24-hour clock.
             (
                 Hours::Twelve,
                 vec![(date("2005-02-01"), hour(10)), (None, hour(9)), (None, hour(11))],

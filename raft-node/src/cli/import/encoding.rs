@@ -1,24 +1,25 @@
-//! From a file's bytes to text. Pure: the caller reads the file.
+//! Decodes a file's bytes to text. This module does no IO.
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
-/// What `--encoding` says.
+/// The value of `--encoding`, or `None` for UTF-8.
 pub(crate) type Given = Option<&'static Encoding>;
 
-/// By any name that the web knows for it, such as `latin1` for windows-1252.
+/// Looks up an encoding by any of its WHATWG labels, such as `latin1` for windows-1252.
 pub(crate) fn parse(name: &str) -> Result<&'static Encoding, String> {
-    // A few encodings that are no longer safe to read have names, but no text.
+    // A few unsafe encodings have labels but map to `REPLACEMENT`, which cannot decode any text.
     Encoding::for_label(name.as_bytes())
         .filter(|encoding| *encoding != encoding_rs::REPLACEMENT)
-        .ok_or_else(|| "not a known encoding; some are windows-1252, iso-8859-15, koi8-r, gbk, shift_jis".to_owned())
+        .ok_or_else(|| "unknown encoding; examples: windows-1252, iso-8859-15, koi8-r, gbk, shift_jis".to_owned())
 }
 
-/// The encoding of a file that begins so (None: UTF-8), and how many bytes its mark takes.
+/// Detects a file's encoding from its first bytes. Returns the encoding (`None` for UTF-8) and the length of the byte
+/// order mark.
 pub(crate) fn of_file(beginning: &[u8], given: Given) -> (Given, usize) {
     if let Some((encoding, mark_bytes)) = Encoding::for_bom(beginning) {
         return (Some(encoding).filter(|encoding| *encoding != UTF_8), mark_bytes);
     }
-    // Some programs write UTF-16 without a mark. No other text begins with one NUL among two bytes.
+    // Some programs write UTF-16 without a byte order mark. No other text has exactly one NUL in its first two bytes.
     let encoding = match beginning {
         [0, other, ..] if *other != 0 => Some(UTF_16BE),
         [other, 0, ..] if *other != 0 => Some(UTF_16LE),
@@ -27,12 +28,12 @@ pub(crate) fn of_file(beginning: &[u8], given: Given) -> (Given, usize) {
     (encoding, 0)
 }
 
-/// What bytes end a line.
+/// The byte sequence that ends a line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LineEnd {
     /// LF, or CRLF.
     Byte,
-    /// Only CR, as programs for the first Macs wrote.
+    /// CR alone, as on classic Mac OS.
     Return,
     LittleEndian,
     BigEndian,
@@ -48,7 +49,7 @@ impl LineEnd {
         }
     }
 
-    /// Where to look whether a line ends.
+    /// Returns the last byte of the line ending, which is the byte to scan for.
     pub(crate) fn last_byte(self) -> u8 {
         match self {
             LineEnd::Byte | LineEnd::BigEndian => b'\n',
@@ -57,7 +58,7 @@ impl LineEnd {
         }
     }
 
-    /// Whether a line that begins where these bytes begin ends with them.
+    /// Returns whether `line`, which must start at the beginning of a line, ends with a line ending.
     pub(crate) fn ends(self, line: &[u8]) -> bool {
         match self {
             LineEnd::Byte => line.ends_with(b"\n"),
@@ -68,13 +69,14 @@ impl LineEnd {
     }
 }
 
-/// The text, and how many bytes of it the encoding does not have. Each run of them becomes U+FFFD.
+/// Decodes `bytes`, replacing each invalid sequence with U+FFFD. Returns the text and the number of invalid bytes. For
+/// encodings other than UTF-8, it counts the replacements instead.
 pub(crate) fn decode(bytes: &[u8], encoding: Given) -> (String, u64) {
     let Some(encoding) = encoding else {
         return decode_utf8(bytes);
     };
-    // One channel's people write in several encodings, and its log has them all. Text that is UTF-8
-    // by accident is rare where one byte is one letter, and common in Chinese or Japanese.
+    // One log can mix encodings, because each user's client chooses its own. So try UTF-8 first, but only for
+    // single-byte encodings: their text is rarely valid UTF-8 by accident, while Chinese or Japanese text often is.
     if encoding.is_single_byte()
         && let Ok(text) = str::from_utf8(bytes)
     {
@@ -113,7 +115,7 @@ mod tests {
             ("é 张".as_bytes(), "é 张", 0),
             (b"caf\xe9", "caf\u{fffd}", 1),
             (b"\xff\xfe", "\u{fffd}\u{fffd}", 2),
-            // A character that was cut off is replaced once and counts all its bytes.
+            // A truncated character becomes one U+FFFD, but all its bytes are counted.
             (b"\xe5\xbc.", "\u{fffd}.", 2),
         ] {
             assert_eq!(decode(bytes, None), (text.to_owned(), replaced_bytes), "{bytes:?}");
@@ -128,7 +130,7 @@ mod tests {
             ("latin1", b"caf\xe9", "café"),
             ("koi8-r", b"\xf0\xd2\xc9", "При"),
             ("shift_jis", b"\x83\x65", "テ"),
-            // A line in UTF-8 among others.
+            // A UTF-8 line in a log with another encoding.
             ("windows-1252", "café".as_bytes(), "café"),
         ] {
             assert_eq!(decode(bytes, encoding(name)), (text.to_owned(), 0), "{name}");

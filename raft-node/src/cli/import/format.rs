@@ -1,4 +1,4 @@
-//! What the formats of files have in common for `run`, which reads, makes users and sends.
+//! The interface between the file formats and `run`, which reads the files, creates users and sends messages.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -10,63 +10,65 @@ use quorate_client::wire::{BatchPost, Message};
 use super::encoding::Given;
 use super::lines::{Blanks, TextLine};
 
-/// How the lines of one file become messages. The functions are called in the order in which they
-/// stand here; a file is read from its first line on for `check`, for `compare` and for `message`.
+/// Converts the lines of one file to messages. The methods are called in the order in which they are declared. The file
+/// is read from the start three times: for `check`, for `compare` and for `message`.
 pub(crate) trait Format: Debug {
-    /// Whether a line without text is a message too.
+    /// Returns whether blank lines are imported or skipped.
     fn blanks(&self) -> Blanks {
         Blanks::Lines
     }
 
-    /// Looks at a line, numbered from 1, before anything is asked of the store. An error in words
-    /// goes behind "line N".
+    /// Validates a line, numbered from 1, before any request is sent. The error text is printed after "line N".
     fn check(&mut self, number: u64, line: &TextLine) -> Result<(), String>;
 
-    /// All lines have been checked. An error in words goes behind the file's name.
+    /// Validates the file as a whole, after all lines have been checked. The error text is printed after the file name.
     fn checked(&mut self) -> Result<(), String> {
         Ok(())
     }
 
-    /// Senders that must exist, because nobody new could have their names, each with its first line.
+    /// Returns the senders whose names are not allowed for new users, each with the number of their first line. These
+    /// users must already exist.
     fn old_names(&self) -> &BTreeMap<String, u64> {
         static NONE: BTreeMap<String, u64> = BTreeMap::new();
         &NONE
     }
 
-    /// Whether a last line without an end may still be written to.
+    /// Returns whether the file may still be growing, so that a last line without a line ending may be incomplete.
     fn grows(&self) -> bool {
         false
     }
 
-    /// How many lines mean something in this format. None where all must.
+    /// Returns the number of lines that were recognised, or `None` if the format does not count them.
     fn understood(&self) -> Option<u64> {
         None
     }
 
-    /// Shows a page of the room, the newest first, until the format knows which lines the room has.
+    /// Receives a page of the room's history, starting with the newest page. Returns `Break` once the format knows
+    /// which lines the room already has.
     fn meet(&mut self, page: &[Message]) -> ControlFlow<()>;
 
-    /// Whether an earlier run has sent the line.
+    /// Returns whether an earlier run has imported the line.
     fn is_there(&self, number: u64) -> bool;
 
-    /// The seq of the message that an earlier run has made of the line.
+    /// Returns the seq of the message that an earlier run created from the line.
     fn seq_of(&self, _number: u64) -> Option<u64> {
         None
     }
 
-    /// Refuses a line that is there with another content. An error in words goes behind "line N".
+    /// Fails if an earlier run imported this line number with different content. The error text is printed after "line
+    /// N".
     fn compare(&mut self, _number: u64, _line: &TextLine) -> Result<(), String> {
         Ok(())
     }
 
-    /// The file is read again, to be sent behind the message `last_seq`, unless others write to the
-    /// room meanwhile.
+    /// Prepares for the pass that sends the messages. They will follow the message `last_seq`, unless others write to
+    /// the room meanwhile.
     fn begin(&mut self, last_seq: u64);
 
     fn message(&mut self, number: u64, line: &TextLine) -> Result<BatchPost, String>;
 
-    /// The idempotency key of a batch, where its messages do not have keys of their own. `room` is
-    /// the room's id: a name can be given again.
+    /// Returns the idempotency key for a batch, or `None` if each message has its own key. `room` is the room's id,
+    /// because a room name can be reused.
     fn batch_key(&self, _room: u64, _first: u64, _last: u64) -> Option<String> {
         None
     }
@@ -76,7 +78,7 @@ pub(crate) trait Format: Debug {
 #[derive(Debug)]
 pub(crate) struct Source {
     pub(crate) path: PathBuf,
-    /// Without its directory.
+    /// The file name, without its directory.
     pub(crate) name: String,
     pub(crate) encoding: Given,
     pub(crate) format: Box<dyn Format>,

@@ -1,4 +1,4 @@
-//! IRC logs: each line is a message with a `client_id` of its own, from file name and line number.
+//! Imports IRC logs. Each line becomes a message whose `client_id` is derived from the file name and the line number.
 
 use std::ops::ControlFlow;
 
@@ -17,26 +17,26 @@ use super::raw_line;
 use super::stamp::{Day, Stamp};
 use super::there::{Reading, There};
 
-/// Of a file that is refused, this much of its first line is shown.
+/// The maximum number of characters of the first line that are quoted when a file is rejected.
 const SHOWN_CHARS_MAX: usize = 60;
 
 #[derive(Debug)]
 pub(crate) struct IrcLog {
     key: FileKey,
-    /// `--raw`: any file, line by line, as the first builds read it.
+    /// Whether `--raw` was given: accept any file, and parse its lines with `raw_line`.
     raw: bool,
-    /// Of the first line. None: the first that the log itself says.
+    /// The date of the first line. If `None`, the first date in the log is used.
     date: Option<Date>,
-    /// Known when the whole file has been checked, as are the counts.
+    /// The log's clock type. Like `understood`, it is final only after the whole file has been checked.
     hours: Hours,
     understood: u64,
-    /// The first line that says something.
+    /// The start of the first line that is not blank, for the error message.
     first: Option<String>,
     there: There,
     clock: Clock,
 }
 
-/// What a line becomes.
+/// The message fields parsed from one line.
 struct Read<'a> {
     stamp: Stamp,
     kind: Option<&'static str>,
@@ -46,7 +46,7 @@ struct Read<'a> {
 }
 
 impl IrcLog {
-    /// The log that the file of this name holds, and the day of its first line.
+    /// Creates the parser for the log file called `name`. `date` is the date of its first line, if known.
     pub(crate) fn new(name: &str, date: Option<Date>, raw: bool) -> Self {
         Self {
             key: FileKey::new("irc", name),
@@ -103,7 +103,7 @@ impl Format for IrcLog {
         let read = self.read(&line.text);
         if read.text.len() > TEXT_BYTES_MAX {
             let bytes = read.text.len();
-            return Err(format!("has {bytes} bytes; a message has at most {TEXT_BYTES_MAX}"));
+            return Err(format!("has {bytes} bytes; a message can have at most {TEXT_BYTES_MAX}"));
         }
         let Read { stamp, understood, .. } = read;
         self.understood += u64::from(understood);
@@ -142,8 +142,8 @@ impl Format for IrcLog {
         (!self.raw).then_some(self.understood)
     }
 
-    /// Others may have written any number of messages since, so that only the first line, or the
-    /// room's first message, is an end.
+    /// Continues until it finds the message for line 1, or the history ends. It cannot stop earlier, because others may
+    /// have written any number of messages since the last import.
     fn meet(&mut self, page: &[Message]) -> ControlFlow<()> {
         for message in page.iter().rev() {
             let line = message.client_id.as_deref().and_then(|id| self.key.line(id));
@@ -166,8 +166,8 @@ impl Format for IrcLog {
         self.there.seq(number)
     }
 
-    /// Earlier builds took signs for a part of the nick, and lines that they did not understand for
-    /// root's.
+    /// Accepts any of three readings of the line, because rooms may have been imported by earlier builds. Those kept
+    /// prefixes such as `@` in the nick, and attributed unrecognised lines to root.
     fn compare(&mut self, number: u64, line: &TextLine) -> Result<(), String> {
         if !self.there.has(number) {
             return Ok(());
@@ -177,8 +177,8 @@ impl Format for IrcLog {
         let readings = readings.map(|(sender, text)| Reading { sender, text });
         self.there.compare(number, &readings).map_err(|seq| {
             format!(
-                "is not message {seq} of the room, which came from a log of the same name: rename this file, or \
-                 import it into another room"
+                "differs from message {seq} of the room, which came from a log of the same name: rename this file, \
+                 or import it into another room"
             )
         })
     }
@@ -187,7 +187,7 @@ impl Format for IrcLog {
         self.clock = Clock::new(self.date.unwrap_or_default(), self.hours);
     }
 
-    /// Moves the clock.
+    /// Converts a line to a message, and advances the clock.
     fn message(&mut self, number: u64, line: &TextLine) -> Result<BatchPost, String> {
         let read = self.read(&line.text);
         Ok(BatchPost::from(BatchMessage {
@@ -201,7 +201,7 @@ impl Format for IrcLog {
     }
 }
 
-/// Why a file that begins so is refused, and what to do instead.
+/// Returns the error for a file that is not an IRC log, with advice based on its first line.
 fn not_a_log(first: &str) -> String {
     if first.starts_with('{') || first == "[" || first.starts_with("[{") {
         return "is JSON and not an IRC log: `quorate import jsonl --help` says how to import exports of other \
@@ -209,7 +209,7 @@ fn not_a_log(first: &str) -> String {
             .to_owned();
     }
     format!(
-        "has no line that ZNC, irssi, WeeChat, HexChat, mIRC or eggdrop writes; it begins with {first:?}. --raw \
-         imports any file line by line"
+        "has no line in the log format of ZNC, irssi, WeeChat, HexChat, mIRC or eggdrop; it begins with {first:?}. \
+         --raw imports any file line by line"
     )
 }

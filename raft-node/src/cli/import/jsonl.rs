@@ -1,11 +1,12 @@
-//! JSON lines as `quorate export` writes them: one message a line, as the API shows it; of other
-//! systems' messages only who, when and what is needed. What a message had is kept, so it gets no
-//! `client_id` that it did not have. Two things make an import repeatable all the same: the room's
-//! newest messages tell how many lines are there already, and each batch has an idempotency key from
-//! the file's name and its lines.
+//! Imports JSON lines as written by `quorate export`: one message per line, in the API's format. Messages from other
+//! systems need only a sender, a time and a text.
 //!
-//! What the store gives stays the store's: `room`, `rev`, `sender_id`, `count`, `edited_at` and `redacted_at`. A redacted
-//! message becomes one with an empty text, so that those behind it keep their seqs.
+//! Messages keep their fields, so the import adds no `client_id`. Two other mechanisms make it safe to repeat. The
+//! room's newest messages show how many lines are already imported, and each batch has an idempotency key derived from
+//! the file name and its line numbers.
+//!
+//! Fields that the store assigns are not imported: `room`, `rev`, `sender_id`, `count`, `edited_at` and `redacted_at`.
+//! A redacted message is imported with an empty text, so that later messages keep their seqs.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -21,12 +22,12 @@ use super::format::Format;
 use super::key::FileKey;
 use super::lines::{Blanks, TextLine};
 
-/// What a line may say. Everything else that the API shows of a message is left aside.
+/// The fields that are read from a line. All other fields are ignored.
 #[derive(Deserialize)]
 struct Given {
     sender: String,
     sent_at: String,
-    /// Only a redacted message has none.
+    /// The text. It may be missing only for a redacted message.
     text: Option<String>,
     redacted_at: Option<String>,
     kind: Option<String>,
@@ -36,7 +37,8 @@ struct Given {
     thread: Option<u64>,
     mentions: Option<Mentions>,
     attributes: Option<Attributes>,
-    /// Of files that were uploaded to this cluster. The `files` of an export may be of another one.
+    /// The ids of files that were uploaded to this cluster. An export's `files` field is ignored, because it may refer
+    /// to another cluster.
     #[serde(default)]
     file_ids: Vec<String>,
 }
@@ -44,14 +46,14 @@ struct Given {
 #[derive(Debug)]
 pub(crate) struct JsonLines {
     key: FileKey,
-    /// Of each line, to know it again in the room: 16 bytes a line are kept in memory.
+    /// A hash of each line, used to recognise its message in the room. Together with `seqs`, this takes 16 bytes of
+    /// memory per line.
     prints: Vec<u64>,
-    /// Of each line, as they were where the messages come from. They ascend. A line without one
-    /// follows the line before it.
+    /// The original seq of each line, in ascending order. A line without a seq gets the previous line's seq plus one.
     seqs: Vec<u64>,
     /// See [`Format::old_names`].
     old_names: BTreeMap<String, u64>,
-    /// Lines that the room has.
+    /// The number of lines that the room already has.
     done: u64,
     base: u64,
 }
@@ -68,7 +70,7 @@ impl JsonLines {
         }
     }
 
-    /// The seq here of the message that had this one. None for what is not in the file.
+    /// Maps an original seq to the seq in the target room. Returns `None` if the file has no such message.
     fn seq_here(&self, seq: u64) -> Option<u64> {
         let index = self.seqs.binary_search(&seq).ok()?;
         Some(self.base + index as u64 + 1)
@@ -85,7 +87,7 @@ impl Format for JsonLines {
         let last = self.seqs.last().copied().unwrap_or_default();
         let seq = given.seq.unwrap_or(last + 1);
         if seq <= last && !self.seqs.is_empty() {
-            return Err(format!("has message {seq}, which does not follow {last}"));
+            return Err(format!("has seq {seq}, which is not greater than the previous seq {last}"));
         }
         if new_name::refusal(&given.sender).is_some() {
             self.old_names.entry(given.sender).or_insert(number);
@@ -99,14 +101,15 @@ impl Format for JsonLines {
         &self.old_names
     }
 
-    /// The largest number of lines whose last ones are the room's last messages.
+    /// Finds the longest prefix of the file whose last lines match the room's newest messages.
     fn meet(&mut self, newest: &[Message]) -> ControlFlow<()> {
         let there: Vec<u64> = newest.iter().map(print).collect();
         let fits = |lines: &usize| {
             let compared = (*lines).min(there.len());
             self.prints[lines - compared..*lines] == there[there.len() - compared..]
         };
-        // A log may repeat itself within its clock's minute: a room of one message has one line of it.
+        // A log may have identical lines with the same timestamp. So never count more lines as imported than the room
+        // has messages.
         let last_seq = newest.last().map_or(0, |message| message.seq);
         let most = usize::try_from(last_seq).unwrap_or(usize::MAX);
         let lines = (1..=self.prints.len().min(most)).rev().find(fits);
@@ -137,19 +140,19 @@ impl Format for JsonLines {
     }
 }
 
-/// A message that the store will take, still without its `reply_to`, or why not: what is found here
-/// is found before anything is sent.
+/// Parses and validates a line, so that invalid messages are found before anything is sent. The returned message has no
+/// `reply_to` yet.
 fn parse(line: &TextLine) -> Result<(Given, BatchMessage), String> {
     if line.replaced_bytes > 0 {
-        return Err("is not UTF-8: say what it is with --encoding, such as windows-1252".to_owned());
+        return Err("is not UTF-8: give its encoding with --encoding, such as windows-1252".to_owned());
     }
     let mut given: Given = serde_json::from_str(&line.text).map_err(|error| {
-        // Exports of other systems have other fields, and are often one value over many lines.
-        let hint = "--help says how to make such lines of other systems' exports";
-        format!("is no message: {}; {hint}", without_place(&error))
+        // Exports from other systems have different fields, and are often one JSON value that spans many lines.
+        let hint = "--help explains how to convert exports from other systems";
+        format!("is not a valid message: {}; {hint}", without_place(&error))
     })?;
     if given.text.is_none() && given.redacted_at.is_none() {
-        return Err("is no message: missing field `text`".to_owned());
+        return Err("is not a valid message: missing field `text`".to_owned());
     }
     let message = BatchMessage {
         text: given.text.take().unwrap_or_default(),
@@ -161,11 +164,11 @@ fn parse(line: &TextLine) -> Result<(Given, BatchMessage), String> {
         sent_at: Some(as_the_store_writes(&given.sent_at)?),
     };
     let checked = check(&message, &given.sender);
-    checked.map_err(|rejection| format!("is no message: {}", rejection.detail))?;
+    checked.map_err(|rejection| format!("is not a valid message: {}", rejection.detail))?;
     Ok((given, message))
 }
 
-/// By the store's own rules.
+/// Validates a message with the store's own rules.
 fn check(message: &BatchMessage, sender: &str) -> Result<(), Rejection> {
     names::check("sender", sender)?;
     message.kind.as_deref().map_or(Ok(()), fields::kind)?;
@@ -176,18 +179,23 @@ fn check(message: &BatchMessage, sender: &str) -> Result<(), Rejection> {
     attributes.as_deref().map_or(Ok(()), fields::attributes)
 }
 
-/// A time with any offset, as it will be read back: else the room's messages would not be known again.
+/// Normalises a time with any offset to UTC with milliseconds, as the store returns it. Otherwise a repeated import
+/// would not recognise its messages.
 fn as_the_store_writes(sent_at: &str) -> Result<String, String> {
     let time = sent_at.parse::<Timestamp>().ok();
     let ms = time.and_then(|time| u64::try_from(time.as_millisecond()).ok());
     let time = time.filter(|_| ms.is_some_and(|ms| fields::sent_at_ms(ms).is_ok()));
     let time = time.ok_or_else(|| {
-        format!("is no message: sent_at {sent_at:?} is no time since 1970 like 2024-02-29T07:15:00Z or …+01:00")
+        format!(
+            "is not a valid message: sent_at {sent_at:?} must be a time since 1970, such as 2024-02-29T07:15:00Z or \
+             …+01:00"
+        )
     })?;
     Ok(format!("{time:.3}"))
 }
 
-/// serde's words end with "at line 1 column 17", of which only the column says something here.
+/// Formats a JSON error without serde's line number, as in "at line 1 column 17". Each line is parsed separately, so
+/// only the column is meaningful.
 fn without_place(error: &serde_json::Error) -> String {
     let words = error.to_string();
     let place = format!(" at line {} column {}", error.line(), error.column());
@@ -197,8 +205,8 @@ fn without_place(error: &serde_json::Error) -> String {
     }
 }
 
-/// What the message is, here and where it came from: not its seq, nor what the store gives. A reply
-/// leads to another seq in another room, and attributes are written in another order.
+/// Hashes the fields that an import preserves exactly. It omits the seq and other fields that the store assigns,
+/// `reply_to` (which differs between rooms), and the attributes (whose order may change).
 fn print(message: &Message) -> u64 {
     let text = message.text.as_deref().unwrap_or_default();
     print_of((

@@ -1,20 +1,20 @@
-//! What makes an import repeatable: the `client_id` of each line, from file name and line number.
+//! Derives the keys that make an import safe to repeat, from the file name and the line numbers.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
-/// `client_id` has at most 128 bytes; this leaves room for what stands around the name.
+/// The maximum length of the encoded file name. A `client_id` has at most 128 bytes, and also holds the format and the
+/// line number.
 const NAME_BYTES_MAX: usize = 96;
 
-/// The keys of one file's lines. Only the file's name counts, not its directory.
+/// Generates the keys for one file's lines. They depend on the file's name, but not on its directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct FileKey {
     prefix: String,
 }
 
 impl FileKey {
-    /// Names of any length and script become short ASCII; a long one is cut, and told apart from
-    /// others by its checksum.
-    /// `format` keeps the keys of formats apart.
+    /// Encodes a file name of any length and script as short ASCII. A long name is truncated and gets a checksum to
+    /// keep it unique. `format` keeps the keys of different formats distinct.
     pub(crate) fn new(format: &str, file_name: &str) -> Self {
         const KEPT: &percent_encoding::AsciiSet = &NON_ALPHANUMERIC
             .remove(b'-')
@@ -32,21 +32,21 @@ impl FileKey {
         }
     }
 
-    /// Of the line with this number, from 1.
+    /// Returns the `client_id` for a line, numbered from 1.
     pub(crate) fn client_id(&self, line: u64) -> String {
         format!("{}{line}", self.prefix)
     }
 
-    /// Of these lines together, in the room with this id.
+    /// Returns the idempotency key for sending the lines `first` to `last` to the room with this id.
     pub(crate) fn of_batch(&self, room: u64, first: u64, last: u64) -> String {
         format!("{}{room}:{first}-{last}", self.prefix)
     }
 
-    /// The number of the line with this `client_id`, if it is of this file.
+    /// Returns the line number in a `client_id`, or `None` if the id does not belong to this file.
     pub(crate) fn line(&self, client_id: &str) -> Option<u64> {
         let number = client_id.strip_prefix(&self.prefix)?;
         let number = number.parse().ok()?;
-        // Only what `client_id` writes: no sign, no leading zero.
+        // Accept only the exact form that `client_id` produces: no sign and no leading zero.
         (number > 0 && self.client_id(number) == client_id).then_some(number)
     }
 }

@@ -1,4 +1,4 @@
-//! A file's lines, one at a time: a log may be larger than memory.
+//! Reads a file one line at a time, because a log may be larger than memory.
 
 use std::path::Path;
 
@@ -9,24 +9,24 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use super::encoding::{self, Given, LineEnd};
 use crate::cli::exit::Failure;
 
-/// No line is read beyond this; far more than a message may have.
+/// The limit on the length of a line. It is far above the size limit of a message.
 const LINE_BYTES_MAX: usize = 1 << 20;
 
 pub(crate) struct Lines<'a> {
     path: &'a Path,
     reader: BufReader<File>,
-    /// None: UTF-8.
+    /// The file's encoding, or `None` for UTF-8.
     encoding: Option<&'static Encoding>,
     end: LineEnd,
     blanks: Blanks,
-    /// Of the line that was read last, from 1. Lines that are skipped have none.
+    /// The number of the line that was read last, from 1. Skipped lines are not counted.
     pub(crate) number: u64,
-    /// The same, with the lines that were skipped: what an editor shows.
+    /// The line number that an editor would show, which includes skipped lines.
     place: u64,
     line: Vec<u8>,
 }
 
-/// What a line without text is.
+/// Whether blank lines count as lines or are skipped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Blanks {
     Lines,
@@ -36,14 +36,14 @@ pub(crate) enum Blanks {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct TextLine {
     pub(crate) text: String,
-    /// Bytes that the encoding does not have.
+    /// The number of bytes that were invalid in the file's encoding.
     pub(crate) replaced_bytes: u64,
-    /// Whether a line end follows. Only the file's last line may have none.
+    /// Whether the line had a line ending. Only the file's last line can lack one.
     pub(crate) ended: bool,
 }
 
 impl<'a> Lines<'a> {
-    /// A byte order mark tells the encoding and is no part of the first line. `given` counts for
+    /// Opens a file. A byte order mark determines the encoding, and is not part of the first line. `given` applies to
     /// files without one.
     pub(crate) async fn open(path: &'a Path, given: Given, blanks: Blanks) -> Result<Self, Failure> {
         let file = File::open(path).await.map_err(|error| failed_to_read(path, error))?;
@@ -64,8 +64,8 @@ impl<'a> Lines<'a> {
         })
     }
 
-    /// The next line without its end (LF, CRLF or CR). What follows the last line end is a line
-    /// unless it is empty.
+    /// Returns the next line without its line ending (LF, CRLF or CR). Any text after the last line ending counts as a
+    /// line.
     pub(crate) async fn next(&mut self) -> Result<Option<TextLine>, Failure> {
         loop {
             let Some(line) = self.next_in_file().await? else {
@@ -113,7 +113,7 @@ impl<'a> Lines<'a> {
 }
 
 impl Lines<'_> {
-    /// What is wrong with the line that was read last.
+    /// Returns a usage error for the line that was read last, with the file's path and the line number.
     pub(crate) fn wrong(&self, why: &str) -> Failure {
         Failure::Usage(format!("{}: line {} {why}", self.path.display(), self.place))
     }
@@ -130,7 +130,7 @@ mod tests {
     async fn lines(bytes: &[u8], given: Given) -> Vec<(String, bool)> {
         let directory = tempfile::TempDir::new().expect("a directory");
         let path = directory.path().join("f");
-        std::fs::write(&path, bytes).expect("room on the disk");
+        std::fs::write(&path, bytes).expect("the file is written");
         let mut lines = Lines::open(&path, given, Blanks::Lines).await.expect("a file");
         let mut texts = Vec::new();
         while let Some(line) = lines.next().await.expect("a line") {
@@ -140,8 +140,8 @@ mod tests {
         texts
     }
 
-    /// One text as several programs save it. The letters Ċ and ਊ have the byte of a line end in
-    /// UTF-16, in either half.
+    /// Tests one text in several encodings. In UTF-16, the letters Ċ and ਊ contain the LF byte, in the low and the high
+    /// half.
     #[tokio::test]
     async fn lines_are_the_same_however_the_file_is_saved() {
         let text = "Zoë ĊĊ\r\n\r\nĀਊĀ\n\nlast";
@@ -160,7 +160,7 @@ mod tests {
             assert_eq!(lines(&bytes, None).await, expected, "{name}");
         }
         let mac = text.replace("\r\n", "\r").replace('\n', "\r");
-        assert_eq!(lines(mac.as_bytes(), None).await, expected, "of an old Mac");
+        assert_eq!(lines(mac.as_bytes(), None).await, expected, "CR line endings");
         assert_eq!(lines(b"a\rb\n", None).await, [("a\rb".to_owned(), true)]);
         assert_eq!(lines(b"", None).await, []);
         assert_eq!(lines(b"\xef\xbb\xbf", None).await, []);
@@ -177,7 +177,7 @@ mod tests {
     async fn lines_that_are_skipped_count_only_for_people() {
         let directory = tempfile::TempDir::new().expect("a directory");
         let path = directory.path().join("f");
-        std::fs::write(&path, "\na\n \t\nb\n\n").expect("room on the disk");
+        std::fs::write(&path, "\na\n \t\nb\n\n").expect("the file is written");
         let mut lines = Lines::open(&path, None, Blanks::Skipped).await.expect("a file");
         for text in ["a", "b"] {
             assert_eq!(lines.next().await.expect("a line").expect(text).text, text);

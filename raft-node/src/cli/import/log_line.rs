@@ -1,9 +1,8 @@
-//! What one line of an IRC log says, whichever program wrote it: ZNC, irssi, WeeChat, HexChat, mIRC,
-//! eggdrop, and the bots whose logs have `===` before what is not said. Pure: the caller reads files
-//! and sends messages.
+//! Parses one line of an IRC log from ZNC, irssi, WeeChat, HexChat, mIRC, eggdrop, or a bot that prefixes events with
+//! `===`. This module does no IO.
 //!
-//! The programs' lines differ enough to be told apart one by one, so nobody has to name the program,
-//! and a file that two of them wrote is read too.
+//! The formats differ enough to be recognised line by line. So the user does not have to name the program, and a file
+//! may mix several formats.
 
 use super::stamp::{self, BLANKS, Stamp};
 
@@ -19,17 +18,17 @@ pub(crate) enum Said<'a> {
         nick: &'a str,
         text: &'a str,
     },
-    /// The text without the nick.
+    /// An action (`/me`). The text does not include the nick.
     Action {
         nick: &'a str,
         text: &'a str,
     },
-    /// Somebody came, went, changed the topic; or a mark of the program.
+    /// A join, part, topic change or similar event, or a marker line from the logging program.
     Event,
     Unknown,
 }
 
-/// Parses a line without its end.
+/// Parses a line, given without its line ending.
 pub(crate) fn parse(line: &str) -> Line<'_> {
     let line = after_colours(line);
     if let Some(stamp) = mark(line) {
@@ -64,7 +63,7 @@ pub(crate) fn parse(line: &str) -> Line<'_> {
     }
 }
 
-/// Where a program began, ended or passed midnight.
+/// Parses a marker line, which a program writes when it opens or closes the log, or at midnight.
 fn mark(line: &str) -> Option<Stamp> {
     const MARKS: [&str; 9] = [
         "--- Log opened ",
@@ -81,7 +80,7 @@ fn mark(line: &str) -> Option<Stamp> {
     Some(stamp::in_words(date))
 }
 
-/// WeeChat: date, then nick or sign, then text, with tabs between them.
+/// Parses WeeChat's format: the date, a nick or symbol, and the text, separated by tabs.
 fn columns(stamp: Stamp, rest: &str) -> Option<Said<'_>> {
     stamp.day?;
     let (prefix, text) = rest.strip_prefix('\t')?.split_once('\t')?;
@@ -112,7 +111,8 @@ fn spoken(rest: &str) -> Option<Said<'_>> {
     if let Some(action) = rest.strip_prefix("Action: ") {
         return action_of(action);
     }
-    // Two blanks: always an action. After one, mIRC and HexChat also write who came and went.
+    // An asterisk after two spaces is always an action. After one space, mIRC and HexChat also use it for events such
+    // as joins.
     if let Some(action) = rest.strip_prefix(" * ") {
         return action_of(action);
     }
@@ -131,7 +131,7 @@ fn action_of(rest: &str) -> Option<Said<'_>> {
     })
 }
 
-/// The nick without padding, and without the signs of operators and others, which no nick begins with.
+/// Strips padding, colour codes and mode prefixes such as `@` from a nick. No nick starts with such a prefix.
 fn bare(nick: &str) -> Option<&str> {
     const SIGNS: [char; 5] = ['@', '+', '%', '~', '&'];
     let nick = after_colours(nick.trim()).trim_start_matches(SIGNS);
@@ -139,10 +139,10 @@ fn bare(nick: &str) -> Option<&str> {
     (!nick.is_empty()).then_some(nick)
 }
 
-/// Bold, colour, reset, reverse, italics and underline, which mIRC can keep in its logs.
+/// The control codes for bold, colour, reset, reverse, italics and underline, which mIRC can keep in its logs.
 const COLOURS: [char; 6] = ['\u{2}', '\u{3}', '\u{f}', '\u{16}', '\u{1d}', '\u{1f}'];
 
-/// What follows the codes at the beginning. That of a colour has a number of up to two digits.
+/// Skips the formatting codes at the start of `text`. The colour code is followed by up to two digits.
 fn after_colours(mut text: &str) -> &str {
     while let Some(rest) = text.strip_prefix(COLOURS) {
         let digits = rest.bytes().take(2).take_while(u8::is_ascii_digit).count();
@@ -155,19 +155,19 @@ fn after_colours(mut text: &str) -> &str {
     text
 }
 
-/// Behind the stamp: what is no speech, by its sign or its words.
+/// Returns whether the text after the timestamp is an event or a notice, judging by its prefix or its wording.
 fn is_told(rest: &str) -> bool {
     const SIGNS: [&str; 8] = ["*** ", "-!- ", "--> ", "<-- ", "--- ", "-->\t", "<--\t", "---\t"];
     SIGNS.iter().any(|sign| rest.starts_with(sign)) || is_notice(rest) || is_event(rest)
 }
 
-/// `-nick- text` or `-nick:#channel- text`
+/// Returns whether the text has the form `-nick- text` or `-nick:#channel- text`.
 fn is_notice(rest: &str) -> bool {
     let word = rest.split([' ', '\t']).next().unwrap_or_default();
     word.len() > 2 && word.starts_with('-') && word.ends_with('-') && !word.starts_with("--")
 }
 
-/// Whether these are words that a program, not a person, puts there.
+/// Returns whether the text is a phrase that IRC programs generate for events, such as "ann has joined".
 fn is_event(words: &str) -> bool {
     const BEGINNINGS: [&str; 15] = [
         "Joins: ",
@@ -213,7 +213,7 @@ fn is_event(words: &str) -> bool {
         return false;
     };
     let rest = rest.trim_start();
-    // `ann (~ann@example.org) …`, `ann [~ann@example.org] …`
+    // A host mask after the nick also marks an event: `ann (~ann@example.org) …` or `ann [~ann@example.org] …`.
     let host = rest.starts_with(['(', '[']) && rest.split(' ').next().is_some_and(|word| word.contains('@'));
     host || AFTER_THE_NICK.iter().any(|words| rest.starts_with(words))
 }

@@ -1,5 +1,5 @@
-//! `quorate import …`: chats of other systems and exports of this one. Each format is a file of code
-//! that makes messages of lines (`irc_log`, `jsonl`); `run` does the rest for all of them.
+//! `quorate import …`: imports chat logs from other systems, and exports from Quorate. Each format has a module that
+//! converts lines to messages (`irc_log`, `jsonl`). `run` does the work that all formats share.
 
 mod clock;
 mod encoding;
@@ -33,29 +33,28 @@ use jsonl::JsonLines;
 use stamp::iso_date;
 
 const IRC_HELP: &str = "\
-Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Every line is one message:
-  <nick> text        kind text, from nick
-  * nick action      kind action, from nick, the text without the nick
-  anything else      kind system, from root, the whole line: who came and went, and what was not
-                     understood
-The signs @ + % ~ & before a nick are dropped. A nick that cannot be a name has its white
-space, control characters and slashes written as %XX. The room is created (public) if it is
-missing, and so are the users. A file without any line of an IRC log is refused; --raw takes
-any file line by line.
+Reads the logs of ZNC, irssi, WeeChat, HexChat, mIRC and eggdrop. Each line becomes one message:
+  <nick> text        a `text` message from nick
+  * nick action      an `action` message from nick, without the nick in its text
+  anything else      a `system` message from root with the whole line, such as a join, a quit
+                     or an unrecognised line
+The prefixes @ + % ~ & are removed from nicks. White space, control characters and slashes in a
+nick are encoded as %XX. Missing users are created, and so is the room (as a public room). A file
+with no recognisable IRC line is refused; use --raw to import any file line by line.
 
-Times are UTC. The day is what the log says, or --date, or the date in the file's name. A log
-that shows an hour of 00 or above 12 has a clock of 24 hours: a step back of more than 2 hours
-is midnight there; a smaller one is a clock that was set, and each line keeps its hour.
-Without such an hour it is a clock of 12 hours, and each step back is noon or midnight.
+Times are read as UTC. The date comes from the log itself, from --date, or from the file name.
+A log with any hour of 00 or above 12 is taken to use a 24-hour clock. In such a log, a step back
+of more than 2 hours means that midnight has passed. A smaller step means that the clock was
+adjusted, and the date stays the same. Other logs are taken to use a 12-hour clock, where each
+step back means that noon or midnight has passed.
 
-Import a growing log as often as you like: only new lines are sent, and an import that was
-interrupted goes on where it stopped. Lines are known again by file name and line number, so
-two different logs of one name cannot go into one room; the second is refused. A last line
-without a line end waits for the next run while the file is younger than 5 minutes, because it
-may be half written.
+You can import a growing log repeatedly: only new lines are sent, and an interrupted import resumes
+where it stopped. Lines are identified by file name and line number, so a different log with the
+same file name cannot be imported into the same room. If the file changed in the last 5 minutes and
+its last line has no line ending, that line may be incomplete and is left for the next run.
 
---threads says which line of the log answers which. A line that answers none, and all that leads
-back to it, become a thread. Lines that are in the room already stay as they are.
+--threads names a file that says which log lines reply to which. A line that is not a reply starts
+a thread with all its direct and indirect replies. Lines already in the room are not changed.
 
 Examples:
   quorate import irc 2004-11-15.log --room ubuntu
@@ -64,21 +63,22 @@ Examples:
   quorate import irc logs/*.txt --room ubuntu";
 
 const JSONL_HELP: &str = "\
-Reads what `quorate export` wrote, and anything else with one message a line:
+Reads the output of `quorate export`, or any other file with one JSON message per line:
   {\"sender\": \"ada\", \"sent_at\": \"2025-11-03T09:00:00Z\", \"text\": \"hello\"}
-A line may also have kind, client_id, attributes, mentions, seq, and in reply_to and thread the
-seq of an earlier line. Into an empty room an export also keeps its seqs, if it began with the first message.
-The room is created (public) if it is missing, and so are the users. A redacted message
-becomes one with an empty text, so that those behind it keep their seqs. Messages come without
-their files, whose bytes are in no export: `quorate backup` has them. To attach files that you
-have uploaded, name them in file_ids.
+Optional fields are kind, client_id, attributes, mentions, seq (the message's number), reply_to and
+thread. The last two hold the seq of an earlier line. Missing users are created, and so is the room
+(as a public room).
 
-The whole file is checked first: a line that is no message is named, and nothing is imported.
-An import that was interrupted is simply run again: it looks how far the room is and goes on
-there.
+An export that starts at the first message keeps its seqs if it is imported into an empty room. A
+redacted message is imported with an empty text, so that later messages keep their seqs. Exports do
+not contain attached files; use `quorate backup` to save those. To attach files that you have
+uploaded, list their ids in file_ids.
 
-Slack, Discord, Mattermost, Matrix and Telegram export JSON of their own. jq makes lines of
-it; here for a channel of Slack, for the others in docs/CLI.md:
+The whole file is checked first. If a line is invalid, it is reported and nothing is imported. To
+resume an interrupted import, run the same command again.
+
+Slack, Discord, Mattermost, Matrix and Telegram have their own JSON export formats, which jq can
+convert. This converts a Slack channel; see docs/cli/import.md for the others:
   jq -c '.[] | select(.type == \"message\") | {text, sent_at: (.ts | tonumber | floor | todate),
     sender: (.user_profile.name // .user // .bot_id | gsub(\"[\\\\s/]\"; \"_\"))}' tea/*.json > tea.jsonl
 
@@ -88,43 +88,45 @@ Examples:
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Import {
-    /// Logs of an IRC channel
+    /// Import the logs of an IRC channel
     #[command(after_help = IRC_HELP)]
     Irc {
-        /// The logs, in the order of their messages
+        /// The log files, oldest first
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
-        /// The room that they go into; it is made if it is missing
+        /// The room to import into. It is created if it does not exist
         #[arg(long)]
         room: String,
-        /// The day of the first line, for every file [default: from each file's name, or the log itself]
+        /// The date of the first line of every file [default: the date in each file's name, or in the log itself]
         #[arg(long, value_name = "YYYY-MM-DD", value_parser = parse_date)]
         date: Option<Date>,
-        /// What the logs are written in, such as windows-1252 [default: UTF-8, or what a byte order mark says]
+        /// The character encoding of the logs, such as windows-1252 [default: UTF-8, or as given by a byte order mark]
         #[arg(long, value_name = "NAME", value_parser = encoding::parse)]
         encoding: Option<&'static Encoding>,
-        /// Take any file line by line: understand only `[HH:MM] <nick> text` and `[HH:MM]  * nick action`
+        /// Accept any text file. Only `[HH:MM] <nick> text` and `[HH:MM]  * nick action` are recognised; other lines
+        /// become system messages
         #[arg(long)]
         raw: bool,
-        /// Which line answers which, for threads: lines like `12 15 -`, counted from 0
+        /// A file of replies from which threads are built. Its line `12 15 -` means that log line 15 replies to log
+        /// line 12, counting from 0
         #[arg(long, value_name = "FILE")]
         threads: Option<PathBuf>,
-        /// Lines that are sent at once, 1 to 1000
+        /// The number of lines to send per request, from 1 to 1000
         #[arg(long, default_value_t = 200, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
         batch_lines: u16,
     },
-    /// Messages as JSON lines: what `quorate export` wrote, and other systems' exports
+    /// Import messages from JSON lines, as written by `quorate export` or converted from another chat system
     #[command(after_help = JSONL_HELP)]
     Jsonl {
-        /// JSON lines, one message each
+        /// The file to import, with one JSON message per line
         file: PathBuf,
-        /// The room that they go into; it is made if it is missing
+        /// The room to import into. It is created if it does not exist
         #[arg(long)]
         room: String,
-        /// What the file is written in, such as windows-1252 [default: UTF-8, or what a byte order mark says]
+        /// The character encoding of the file, such as windows-1252 [default: UTF-8, or as given by a byte order mark]
         #[arg(long, value_name = "NAME", value_parser = encoding::parse)]
         encoding: Option<&'static Encoding>,
-        /// Lines that are sent at once, 1 to 1000
+        /// The number of lines to send per request, from 1 to 1000
         #[arg(long, default_value_t = 200, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000))]
         batch_lines: u16,
     },
@@ -144,7 +146,7 @@ impl Import {
             } => {
                 if threads.is_some() && files.len() > 1 {
                     return Err(Failure::Usage(
-                        "--threads is about one log: import one at a time".into(),
+                        "--threads applies to a single log: import one file at a time".into(),
                     ));
                 }
                 (irc_sources(&files, date, encoding, raw)?, room, batch_lines, threads)
@@ -188,7 +190,7 @@ fn jsonl_sources(file: &PathBuf, encoding: Given) -> Result<Vec<Source>, Failure
     })
 }
 
-/// Checks the files' names before anything is asked of the store.
+/// Creates a `Source` for each file. Checks the file names before any request is sent.
 fn sources(
     files: &[PathBuf],
     encoding: Given,
@@ -200,10 +202,11 @@ fn sources(
         let Some(name) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else {
             return Err(Failure::Usage(format!("{} is not a file", path.display())));
         };
-        // Their lines would have the same keys, and the second file's would be taken for the first's.
+        // Files with the same name would have the same keys, so the second file's lines would be mistaken for the first
+        // file's.
         if !names.insert(name.clone()) {
             return Err(Failure::Usage(format!(
-                "two files are called {name}; lines are keyed by file name"
+                "two files are called {name}: rename one, because lines are identified by file name"
             )));
         }
         sources.push(Source {
@@ -220,14 +223,15 @@ fn parse_date(text: &str) -> Result<Date, String> {
     iso_date(text).ok_or_else(|| format!("{text:?} is not a date YYYY-MM-DD"))
 }
 
-/// The date that a file's name begins with, or else the first one in it: programs write
+/// Returns the date at the start of a file name, or else the first date anywhere in it. IRC programs use names such as
 /// `#channel.2024-02-29.log` and `#channel_20240229.log`.
 fn date_of_name(name: &str) -> Option<Date> {
     let first = name.get(..10).and_then(iso_date);
     first.or_else(|| name.char_indices().find_map(|(at, _)| date_in_name(name, at)))
 }
 
-/// A date of this or the last century, with no further digit around it: else any long number would do.
+/// Parses a date at byte offset `at`. It must be from 1980 to 2099 and have no adjacent digits, or any long number
+/// could match.
 fn date_in_name(name: &str, at: usize) -> Option<Date> {
     let (before, rest) = name.split_at(at);
     let (date, behind) = match rest.split_at_checked(8)? {

@@ -1,21 +1,23 @@
-//! From an IRC nick to the name of a user.
+//! Converts an IRC nick to a valid user name.
 
 use quorate_api::unseen;
 use unicode_normalization::UnicodeNormalization;
 
-/// The contract's bound of a name.
+/// The longest name that the API allows.
 const NAME_BYTES_MAX: usize = 128;
 
-/// The nick itself where it is a name of the contract. Else, always in the same way: without characters that nobody
-/// sees, which bridges put into nicks so that nobody is called; brought into NFC; white space, control characters and
-/// `/` written as `%XX`, a byte each; and what is longer than 128 bytes cut to 119, with `~` and a checksum of the
-/// whole at its end.
+/// Returns the user name for a nick. A nick that is a valid name is unchanged. Others are converted deterministically:
+///
+/// - Invisible characters are removed. Bridges insert them to avoid notifying the nick's owner.
+/// - The text is normalised to NFC.
+/// - White space, control characters and `/` are encoded as `%XX`, byte by byte.
+/// - A name longer than 128 bytes is cut to 119, followed by `~` and a checksum of the full name.
 pub(crate) fn user_name(nick: &str) -> String {
     let seen: String = unseen::characters(nick)
         .filter(|(_, unseen)| !unseen)
         .map(|(c, _)| c)
         .collect();
-    // Nothing would be left, or what means a folder.
+    // Escape every character if the name would be empty, `.` or `..`.
     let (seen, escaped) = match &*seen {
         "" => (nick, true),
         "." | ".." => (&*seen, true),

@@ -1,12 +1,11 @@
-//! What one line says in the format of the first builds, which `--raw` keeps. Pure: the caller reads files
-//! and sends messages.
+//! Parses one line in the simple log format that `--raw` uses. This module does no IO.
 
-/// Minutes since midnight, as the line's clock shows them.
+/// The time of day that a line shows, in minutes since midnight.
 pub(crate) type Minutes = u16;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Line<'a> {
-    /// None where the line shows no clock.
+    /// The line's time, or `None` if it shows none.
     pub(crate) clock: Option<Minutes>,
     pub(crate) said: Said<'a>,
 }
@@ -15,14 +14,14 @@ pub(crate) struct Line<'a> {
 pub(crate) enum Said<'a> {
     /// `[HH:MM] <nick> text`
     Text { nick: &'a str, text: &'a str },
-    /// `[HH:MM]  * nick action`; the text without the nick.
+    /// `[HH:MM]  * nick action`. The text does not include the nick.
     Action { nick: &'a str, text: &'a str },
-    /// Anything else: the whole line, from the server.
+    /// Any other line. The whole line becomes a system message.
     System { text: &'a str },
 }
 
-/// Parses a line without its end. Every line is something: there is no error. Nicks are trimmed,
-/// texts are not: one space ends the nick, and what follows is the text.
+/// Parses a line, given without its line ending. This never fails. Nicks are trimmed, but texts are not: the text is
+/// everything after the single space that follows the nick.
 pub(crate) fn parse(line: &str) -> Line<'_> {
     let system = |clock| Line {
         clock,
@@ -41,7 +40,7 @@ pub(crate) fn parse(line: &str) -> Line<'_> {
     )
 }
 
-/// `[HH:MM]` and what follows it.
+/// Splits off a leading `[HH:MM]`. Returns the time and the rest of the line.
 fn split_clock(line: &str) -> Option<(Minutes, &str)> {
     let (hours, rest) = two_digits(line.strip_prefix('[')?)?;
     let (minutes, rest) = two_digits(rest.strip_prefix(':')?)?;
@@ -51,14 +50,14 @@ fn split_clock(line: &str) -> Option<(Minutes, &str)> {
 
 fn two_digits(text: &str) -> Option<(u16, &str)> {
     let (digits, rest) = text.split_at_checked(2)?;
-    // `parse` alone would also take "+1".
+    // `parse` alone would also accept "+1".
     if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
     Some((digits.parse().ok()?, rest))
 }
 
-/// ` <nick> text`. Without the space that ends the nick it is no such line: there is no text.
+/// Parses ` <nick> text`. The space after the nick is required, even if the text is empty.
 fn text(rest: &str) -> Option<Said<'_>> {
     let (nick, text) = rest.strip_prefix(" <")?.split_once('>')?;
     let text = text.strip_prefix(' ')?;
@@ -66,7 +65,7 @@ fn text(rest: &str) -> Option<Said<'_>> {
     (!nick.is_empty()).then_some(Said::Text { nick, text })
 }
 
-/// `  * nick action`
+/// Parses `  * nick action`.
 fn action(rest: &str) -> Option<Said<'_>> {
     let rest = rest.strip_prefix("  * ")?;
     let (nick, text) = rest.split_once(' ')?;
@@ -98,7 +97,7 @@ mod tests {
             ("[12:18] <ann> good morning", text(738, "ann", "good morning")),
             ("[00:00] <a> b", text(0, "a", "b")),
             ("[23:59] <|b|> x", text(1439, "|b|", "x")),
-            // Spaces of the text are its own; spaces of the nick are padding.
+            // Spaces in the text are kept. Spaces around the nick are padding.
             ("[12:18] <ann>  two spaces ", text(738, "ann", " two spaces ")),
             ("[12:18] <bob[] > padded", text(738, "bob[]", "padded")),
             ("[12:18] <ann> ", text(738, "ann", "")),

@@ -1,6 +1,5 @@
-//! Performs an import, whatever the files' format: reads them line by line, makes the users that it
-//! meets, and sends the lines in batches, one after the other, so that line n (from 0) becomes seq
-//! n + 1 of an empty room.
+//! Runs an import of any format: reads the files line by line, creates missing users, and sends the lines in batches.
+//! Batches are sent sequentially, so that line n (from 0) becomes seq n + 1 in an empty room.
 
 use std::collections::{HashMap, HashSet};
 use std::path::Path;
@@ -19,31 +18,32 @@ use super::threads::Threads;
 use crate::cli::exit::Failure;
 use crate::cli::progress::{Progress, rate};
 
-/// A batch's JSON is kept below the contract's 4 MiB, whatever its lines have in them.
+/// The maximum size of a batch's JSON. It stays safely below the API's limit of 4 MiB.
 const BATCH_BYTES_MAX: usize = 3 << 20;
-/// Users made side by side: enough to share the log's fsyncs, few enough to leave room for others.
+/// The number of users created concurrently: enough to share the Raft log's fsyncs, but few enough not to crowd out
+/// other clients.
 const USERS_AT_ONCE: usize = 64;
-/// Programs write their logs in blocks that end anywhere, and the rest within two minutes at most. An
-/// older file without a last line end was saved so.
+/// How long after its last change a file may still have an incomplete last line. Programs write logs in blocks that can
+/// end mid-line, and flush the rest within two minutes. An older file was simply saved without a final line ending.
 const WRITTEN_WITHIN: Duration = Duration::from_mins(5);
 
-/// What was done.
+/// The summary of an import.
 #[derive(Debug, Default, Serialize)]
 pub(crate) struct Summary {
     room: String,
-    /// Of all files.
+    /// The total number of lines in all files.
     lines: u64,
-    /// Lines that mean something in the files' format; absent where all must.
+    /// The number of recognised lines, or `None` if the format does not count them.
     #[serde(skip_serializing_if = "Option::is_none")]
     understood: Option<u64>,
-    /// By this run; the others were there from an earlier one.
+    /// The number of lines that this run sent. An earlier run imported the others.
     sent: u64,
-    /// The names of logs whose last line has no end yet: it waits for the next run.
+    /// The names of the logs whose last line has no line ending yet. That line is left for the next run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     half_written: Vec<String>,
-    /// Bytes that were not UTF-8.
+    /// The number of bytes that were invalid in the file's encoding and were replaced.
     replaced_bytes: u64,
-    /// The room's last seq after the last line that was sent; absent if none was.
+    /// The room's last seq after the last batch, or `None` if nothing was sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_seq: Option<u64>,
     elapsed_ms: u64,
@@ -122,7 +122,7 @@ pub(crate) async fn import(
         room,
         room_id: found.id,
         batch_lines,
-        // The administrator is not a stored user: nobody makes him.
+        // Root is not a stored user, and must not be created.
         known: HashSet::from([ROOT.to_owned()]),
         summary,
         threads,
@@ -137,12 +137,12 @@ pub(crate) async fn import(
     Ok(summary)
 }
 
-/// Refuses senders whom the store would not make, before anything is sent.
+/// Fails if a sender does not exist and has a name that is not allowed for new users. Runs before anything is sent.
 async fn check_old_names(client: &Client, source: &Source) -> Result<(), Failure> {
     for (name, line) in source.format.old_names() {
         let why = new_name::refusal(name).unwrap_or_default();
         match client.user(name).await {
-            // What cannot be asked for is found out when the user is made.
+            // If the client cannot even look the name up, creating the user reports the error later.
             Ok(_) | Err(Error::Invalid(_)) => {}
             Err(error) if error.code() == Some("not_found") => {
                 return Err(Failure::Usage(format!("line {line} of {}: sender: {why}", source.name)));
@@ -179,8 +179,8 @@ async fn make_room(client: &Client, room: &str) -> Result<(Room, Made), Failure>
     }
 }
 
-/// Shows the room to the files, page by page from the newest back, until each knows which of its
-/// lines are there.
+/// Passes the room's history to each file's format, from the newest page backwards, until each knows which of its lines
+/// are already imported.
 async fn find_lines(client: &Client, room: &Room, sources: &mut [Source]) -> Result<(), Failure> {
     let mut progress = Progress::new(&format!("looking through {}", room.room), room.last_seq, 0);
     let mut from = PageFrom::Newest;
@@ -200,7 +200,8 @@ async fn find_lines(client: &Client, room: &Room, sources: &mut [Source]) -> Res
     }
 }
 
-/// Refuses a file whose lines have the keys of others that the room has, before anything is sent.
+/// Fails if the room has a message with the same key as a line of the file, but with different content. Runs before
+/// anything is sent.
 async fn compare_lines(source: &mut Source, total: u64) -> Result<(), Failure> {
     let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
     while lines.number < total
@@ -212,32 +213,32 @@ async fn compare_lines(source: &mut Source, total: u64) -> Result<(), Failure> {
     Ok(())
 }
 
-/// An import on its way.
+/// An import in progress.
 struct Work<'a> {
     client: &'a Client,
     room: &'a str,
     room_id: u64,
     batch_lines: usize,
-    /// Users that exist.
+    /// The users that are known to exist.
     known: HashSet<String>,
     summary: Summary,
     threads: Threads,
-    /// Of the lines that were sent, where there are threads.
+    /// The seq of each line that was sent. Filled only with `--threads`.
     seqs: HashMap<u64, u64>,
 }
 
-/// Lines that go out together.
+/// The lines that are sent in one request.
 #[derive(Default)]
 struct Batch {
-    /// Of its first message.
+    /// The line number of the batch's first message.
     line: u64,
     messages: Vec<BatchPost>,
     bytes: usize,
 }
 
 impl Work<'_> {
-    /// Sends those of the first `total` lines that are not there. What was written to the file since
-    /// it was checked is for the next run.
+    /// Sends those of the first `total` lines that are not imported yet. Lines appended since the file was checked are
+    /// left for the next run.
     async fn file(&mut self, source: &mut Source, total: u64) -> Result<(), Failure> {
         let mut lines = Lines::open(&source.path, source.encoding, source.format.blanks()).await?;
         let start = (1..=total).take_while(|line| source.format.is_there(*line)).count() as u64;
@@ -254,7 +255,7 @@ impl Work<'_> {
                 continue;
             }
             if let Some(root) = self.threads.of(lines.number) {
-                // Its seq is known once it is sent.
+                // If the thread's root is in the pending batch, send the batch first to learn the root's seq.
                 if !batch.messages.is_empty() && root >= batch.line {
                     self.send(source, std::mem::take(&mut batch))
                         .await
@@ -284,7 +285,7 @@ impl Work<'_> {
 
     fn midway(&self, failure: Failure) -> Failure {
         failure.midway(format!(
-            "{} lines were sent; run the same import again to go on",
+            "{} lines were sent; run the same import again to resume",
             self.summary.sent
         ))
     }
@@ -313,7 +314,7 @@ impl Work<'_> {
         Ok(())
     }
 
-    /// Makes the users of the batch that are not known yet, side by side.
+    /// Creates the batch's senders concurrently, except those that are known to exist.
     async fn make_users(&mut self, batch: &Batch) -> Result<(), Failure> {
         let senders = batch.messages.iter().filter_map(|message| message.sender.as_ref());
         let mut new: Vec<&String> = senders.filter(|sender| !self.known.contains(*sender)).collect();
@@ -339,17 +340,17 @@ impl Work<'_> {
     }
 }
 
-/// A file that was read once.
+/// The result of the check pass over a file.
 struct Checked {
-    /// To be imported: without one that is half written.
+    /// The number of lines to import, excluding a last line that may be incomplete.
     lines: u64,
-    /// Of these lines.
+    /// The number of those lines that were recognised.
     understood: Option<u64>,
     half_written: bool,
 }
 
-/// Reads the file once for the progress to have an end, and to refuse what is wrong in it before
-/// anything is sent. A file that cannot be read then is a slip on the line.
+/// Reads the file once before anything is sent, to validate it and to count its lines for the progress display. A file
+/// that cannot be read at this point is a usage error.
 async fn check_lines(source: &mut Source, now: SystemTime) -> Result<Checked, Failure> {
     read_through(source, now).await.map_err(|failure| match failure {
         Failure::Local(error) => Failure::Usage(format!("{error:#}")),
@@ -364,7 +365,7 @@ async fn read_through(source: &mut Source, now: SystemTime) -> Result<Checked, F
         .map_err(|error| failed_to_read(path, error))?;
     if !metadata.is_file() {
         return Err(Failure::Usage(format!(
-            "{} is not a regular file, which can be read again",
+            "{} is not a regular file; the import must read it more than once",
             path.display()
         )));
     }
@@ -379,7 +380,7 @@ async fn read_through(source: &mut Source, now: SystemTime) -> Result<Checked, F
     }
     let checked = source.format.checked();
     checked.map_err(|why| Failure::Usage(format!("{} {why}", source.name)))?;
-    // A clock that is behind the file's time counts as young.
+    // A modification time in the future counts as recent.
     let age = metadata
         .modified()
         .ok()

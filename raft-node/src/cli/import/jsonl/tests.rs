@@ -34,7 +34,7 @@ fn json(message: &Message) -> TextLine {
     line(&serde_json::to_string(message).expect("JSON"))
 }
 
-/// The file with these messages, read through once.
+/// Returns a file with these messages, after its check pass.
 fn file(messages: &[Message]) -> JsonLines {
     let mut file = JsonLines::new("f");
     for (number, message) in (1..).zip(messages) {
@@ -97,11 +97,11 @@ fn replies_lead_to_where_the_message_is_here() {
     assert_eq!(
         replies,
         [None, Some(101), Some(102)],
-        "what is not in the file has no place here"
+        "a reply to a message outside the file loses its reply_to"
     );
 }
 
-/// How many lines of the file a room has whose newest messages are these.
+/// Returns how many lines count as already imported if the room's newest messages are `newest`.
 fn done(file: &mut JsonLines, newest: &[Message]) -> u64 {
     assert!(file.meet(newest).is_break(), "one page is enough");
     assert_eq!(file.is_there(1), file.done > 0);
@@ -122,7 +122,7 @@ fn the_rooms_newest_messages_tell_how_many_lines_are_there() {
     assert_eq!(
         done(&mut file, &others_since),
         0,
-        "then the batches' keys are what counts"
+        "only the batches' idempotency keys prevent duplicates here"
     );
     let redacted = Message {
         text: None,
@@ -142,7 +142,7 @@ fn a_file_that_repeats_itself_is_not_taken_for_done() {
     for lines in 1..=6 {
         assert_eq!(done(&mut file, &messages[..lines]), lines as u64, "{lines} of 6");
     }
-    // "y, x" is also lines 2 and 3, but then line 1 would stand before them.
+    // "y, x" also matches lines 2 and 3, but then line 1 would have to precede them in the room.
     let others = [message(1, "other", None), message(2, "y", None), message(3, "x", None)];
     assert_eq!(done(&mut file, &others), 1);
 }
@@ -157,7 +157,7 @@ fn a_line_needs_only_sender_time_and_text() {
     for (number, text) in (1..).zip(lines) {
         file.check(number, &line(text)).expect("a message");
     }
-    // The store shows times in UTC and to the millisecond, and the lines are known again by them.
+    // The store returns times in UTC with milliseconds, and lines are recognised by that form.
     let there = Message {
         sender: "kim".into(),
         sender_id: Some(1),
@@ -179,7 +179,7 @@ fn what_is_no_message_is_refused_with_the_reason() {
     for (text, word) in [
         (String::new(), "EOF"),
         ("{".into(), "column 1"),
-        ("[]".into(), "is no message"),
+        ("[]".into(), "is not a valid message"),
         (good.replace("\"text\":\"x\"", "\"texts\":1"), "missing field `text`"),
         (good.replace("\"sender\"", "\"user\""), "missing field `sender`"),
         (good.replace(".678Z", ""), "+01:00"),
@@ -198,7 +198,7 @@ fn what_is_no_message_is_refused_with_the_reason() {
     let mut file = JsonLines::new("f");
     file.check(1, &line(&good)).expect("a message");
     let why = file.check(2, &line(&good)).expect_err("the same seq again");
-    assert!(why.contains("does not follow"), "{why}");
+    assert!(why.contains("is not greater than"), "{why}");
     let replaced = TextLine {
         text: good,
         replaced_bytes: 1,

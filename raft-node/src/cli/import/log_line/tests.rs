@@ -1,6 +1,6 @@
 use super::*;
 
-/// `<nick> text`, `* nick text`, `event` or `unknown`.
+/// Parses a line, and describes the result as `<nick> text`, `* nick text`, `event` or `unknown`.
 fn said(line: &str) -> String {
     match parse(line).said {
         Said::Text { nick, text } => format!("<{nick}> {text}"),
@@ -81,7 +81,7 @@ fn mirc() {
         ("[07:15] * Now talking in #quay", "event"),
         ("[07:15] * lee (~lee@host.example) Quit (Quit: )", "event"),
         ("[07:15] * lee is now known as lee2", "event"),
-        // With the colours that were on the screen.
+        // Lines with mIRC's colour codes.
         ("\u{3}03[07:15] * lee (~lee@host.example) has joined #quay", "event"),
         ("[07:15] <\u{3}4@\u{2}kim\u{f}> \u{3}04red", "<kim> \u{3}04red"),
         ("\u{3}06[07:15] * kim rows", "* kim rows"),
@@ -124,7 +124,7 @@ fn signs_before_nicks_are_no_part_of_them() {
         ("[07:15] <+kim> a", "<kim> a"),
         ("[07:15] <~&@%+kim> a", "<kim> a"),
         ("[07:15]  * @kim rows", "* kim rows"),
-        // Behind the first letter they are.
+        // After the first letter, these characters are part of the nick.
         ("[07:15] <k@m> a", "<k@m> a"),
         ("[07:15] <@> a", "unknown"),
     ]);
