@@ -1,5 +1,5 @@
-//! Who is in a room, and as what. A direct room's members are fixed, and a room that has an owner
-//! keeps one: what would break either is a conflict.
+//! The members of a room and their roles. A direct room's members are fixed, and a room that has an owner must keep at
+//! least one. A command that would break either rule is refused as a conflict.
 
 use bincode::{Decode, Encode};
 
@@ -24,7 +24,7 @@ use crate::{bans, blocks, invitations, names};
 pub struct PutMember {
     pub room: String,
     pub user: String,
-    /// None: `member` for a new member, else what he is.
+    /// If `None`, a new member gets the role `member` and an existing member keeps their role.
     pub role: Option<Role>,
 }
 
@@ -102,7 +102,7 @@ impl Rules for RemoveMember {
     }
 }
 
-/// The caller wants no notifications from a room, or wants them again.
+/// Turns the caller's notifications from a room off or on.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct MuteRoom {
     pub room: String,
@@ -142,7 +142,7 @@ impl Rules for MuteRoom {
     }
 }
 
-/// Whether the caller may tell a room that he is typing: whoever may send to it.
+/// Checks that the caller may send a typing indicator to a room, which takes the same right as sending a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MayType {
     pub room: String,
@@ -152,7 +152,7 @@ pub struct MayType {
 pub struct Typist {
     pub room: RoomId,
     pub user: String,
-    /// How many there are.
+    /// The number of members in the room.
     pub members: u64,
 }
 
@@ -180,7 +180,7 @@ impl Ask for MayType {
     }
 }
 
-/// By name.
+/// Lists the members of a room, ordered by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListMembers {
     pub room: String,
@@ -219,7 +219,7 @@ impl Ask for ListMembers {
     }
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Done<Joined>, Stop> {
     let PutMember {
@@ -312,7 +312,7 @@ fn put<V: View>(context: &mut Context<'_, V>, command: PutMember) -> Result<Done
     }))
 }
 
-/// A new member: what was there before counts as read.
+/// Returns the row of a new member, for whom all earlier messages count as read.
 pub(crate) fn begin<V: View>(context: &Context<'_, V>, user: UserId, role: Role, tail: &RoomTailRow) -> MemberRow {
     MemberRow {
         user,
@@ -367,8 +367,8 @@ fn remove<V: View>(context: &mut Context<'_, V>, room_name: &str, user: &str) ->
     Ok(Done::new(Deleted))
 }
 
-/// Ends a membership, but for the user's own index of rooms and the event. The last owner stays,
-/// unless he may be.
+/// Ends a membership. The calling code must update the user's index of rooms and emit the event. Refuses to remove the
+/// last owner unless `may_be_last` is set.
 pub(crate) fn end<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -389,14 +389,14 @@ pub(crate) fn end<V: View>(
     tail.rev = context.rev;
     context.put(at::RoomTail { room }, &tail);
     context.delete(at::Member { room, user });
-    // What he had read, and what called him, ends with it.
+    // The member's thread receipts and mentions end with the membership.
     context.delete_if_any(&Group::of::<at::ThreadRead>((room, member.user)))?;
     context.delete_if_any(&Group::of::<at::Mention>((room, member.user)))?;
     context.delete_if_any(&Group::of::<at::ThreadMention>((room, member.user)))?;
     Ok(())
 }
 
-/// The member has another name.
+/// Moves a membership to the user's new name and emits the event.
 pub(crate) fn rename<V: View>(context: &mut Context<'_, V>, room: RoomId, from: &str, to: &str) -> Result<(), Stop> {
     let member: MemberRow = context.read().must(at::Member { room, user: from })?;
     let member = MemberRow {

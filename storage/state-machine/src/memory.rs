@@ -1,5 +1,5 @@
-//! A state in memory: the twin of RocksDB in fast tests and in the simulation; and the hash by
-//! which replicas are compared.
+//! An in-memory state, which replaces RocksDB in fast tests and in the simulation, and the state hash by which replicas
+//! are compared.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -54,14 +54,14 @@ impl Memory {
         }
     }
 
-    /// The state as it is now; costs nothing but a pointer.
+    /// Returns a snapshot of the current state. It only copies a pointer.
     pub fn snapshot(&self) -> MemoryView {
         MemoryView {
             pairs: Arc::clone(&self.pairs),
         }
     }
 
-    /// How many pairs there are.
+    /// Returns the number of key-value pairs.
     pub fn len(&self) -> usize {
         self.pairs.len()
     }
@@ -72,14 +72,14 @@ impl Memory {
 }
 
 impl MemoryView {
-    /// A state that goes on from this one, as a node does after it has installed a snapshot.
+    /// Returns a writable state that starts from this snapshot, like a node that has installed a snapshot.
     pub fn restore(&self) -> Memory {
         Memory {
             pairs: Arc::clone(&self.pairs),
         }
     }
 
-    /// All pairs in key order.
+    /// Returns all pairs in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         self.pairs.iter().map(|(key, value)| (key.as_ref(), value.as_ref()))
     }
@@ -141,7 +141,7 @@ fn visit(
     }
 }
 
-/// The pairs with `from <= key < to`; none when the bounds are crossed.
+/// Returns the pairs with `from <= key < to`, or nothing if `from > to`.
 fn range<'a>(
     pairs: &'a Pairs,
     from: &[u8],
@@ -151,13 +151,13 @@ fn range<'a>(
     pairs.range::<[u8], _>((Bound::Included(from), Bound::Excluded(to)))
 }
 
-/// Pairs that the hash reads at a time: bounds its memory, not its result.
+/// The number of pairs that the hash reads at a time. It bounds memory use and does not affect the result.
 const HASH_PAGE: usize = 1000;
 
-/// XXH3-128 over all pairs of every space in key order, each with its lengths: equal on replicas
-/// that applied the same log.
+/// Returns the XXH3-128 hash of all keys and values of every space, with their lengths, in key order. It is equal on
+/// replicas that applied the same log.
 pub fn state_hash<V: View + ?Sized>(view: &V) -> Result<u128, Fatal> {
-    // Above every key: keys begin with a space id, and the largest is never given.
+    // Greater than every key: keys begin with a space id, and the largest id is never assigned.
     let end = [0xff; 4];
     let mut from = Vec::new();
     let mut hash = Xxh3::new();

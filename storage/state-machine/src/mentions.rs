@@ -1,5 +1,5 @@
-//! Whom a message calls. A row for each of them tells how many unread messages call somebody, without a look at the
-//! messages. One row calls everybody in the room.
+//! Mentions of users in messages. Each mention has a row, so unread mentions can be counted without reading the
+//! messages. A mention of the whole room is a single row.
 
 use bincode::{Decode, Encode};
 
@@ -15,26 +15,26 @@ use crate::version::THREAD_MENTIONS;
 use crate::view::View;
 use crate::{blocks, names};
 
-/// People whom one message calls.
+/// The maximum number of users that one message may mention.
 pub const MENTIONS_MAX: usize = 50;
-/// Calls of a room are counted up to here.
+/// A user's unread mentions in a room are counted up to this limit.
 pub const MENTIONS_COUNTED_MAX: usize = 100;
 
-/// Stands for everybody in the room, among names: none has this character.
+/// The stored marker for a mention of the whole room. No name can contain this character.
 const EVERYBODY: &str = "/";
 
-/// Whom a message is to call.
+/// The users that a message mentions.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub enum Mentions {
     #[default]
     Nobody,
-    /// Everybody in the room. For its owners and moderators.
+    /// Everybody in the room. Only its owners and moderators may use this.
     Room,
     Users(Vec<String>),
 }
 
 impl Mentions {
-    /// As a message keeps it: names and blanks, or the mark of everybody.
+    /// Parses the form that is stored in a message: names separated by spaces, or the marker for the whole room.
     pub fn of_text(text: Option<&str>) -> Self {
         match text {
             None => Mentions::Nobody,
@@ -43,34 +43,34 @@ impl Mentions {
         }
     }
 
-    /// What is wrong with them in themselves, in a message that is an answer in a thread or not.
+    /// Validates the mentions without reading the state. `is_answer` is true for a reply in a thread.
     pub fn check(&self, is_answer: bool) -> Result<(), Rejection> {
         let refused = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
         let users = match self {
             Mentions::Room if is_answer => {
-                return refused("an answer in a thread does not mention the whole room".to_owned());
+                return refused("a reply in a thread cannot mention the whole room".to_owned());
             }
             Mentions::Nobody | Mentions::Room => return Ok(()),
             Mentions::Users(users) => users,
         };
         if users.len() > MENTIONS_MAX {
             return refused(format!(
-                "a message mentions at most {MENTIONS_MAX} people; \"room\" means everybody"
+                "a message may mention at most {MENTIONS_MAX} users; use \"room\" to mention everybody"
             ));
         }
         users.iter().try_for_each(|name| names::check("mentions", name))
     }
 }
 
-/// That a message calls somebody who is to hear of it: all it says is in the key.
+/// Records that a message mentions a user. All of the data is in the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct MentionRow {}
 
-/// The same by thread, for an answer.
+/// Like `MentionRow`, but keyed by thread. Only replies in a thread have one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ThreadMentionRow {}
 
-/// Where a message is.
+/// The location of a message.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Site {
     pub(crate) room: RoomId,
@@ -79,7 +79,8 @@ pub(crate) struct Site {
 }
 
 impl Site {
-    /// None: the message is no answer, it mentions the whole room, or the cluster version has no such rows.
+    /// Returns the key of the mention in the index by thread. `None` if the message is not in a thread, mentions the
+    /// whole room, or the cluster version has no such index.
     fn in_thread(self, user: UserId, version: u32) -> Option<at::ThreadMention> {
         let Self { room, thread, seq } = self;
         let thread = thread.filter(|_| version >= THREAD_MENTIONS && user != UserId::ROOT)?;
@@ -92,14 +93,14 @@ impl Site {
     }
 }
 
-/// Those whom a message calls, found.
+/// The mentions of a message, resolved to users.
 pub(crate) struct Called {
-    /// What the message keeps: see [`Mentions::of_text`].
+    /// The form that is stored in the message: see [`Mentions::of_text`].
     pub(crate) text: Option<String>,
     pub(crate) users: Vec<UserId>,
 }
 
-/// Refuses to call everybody for whoever may not.
+/// Refuses a mention of the whole room unless the caller is an owner or a moderator.
 pub(crate) fn check_caller<'m, V: View>(
     context: &Context<'_, V>,
     room_name: &str,
@@ -112,7 +113,8 @@ pub(crate) fn check_caller<'m, V: View>(
     }
 }
 
-/// Finds those whom a message in the room is to call. An import keeps the names that its message had, whoever is there.
+/// Resolves the mentions of a message to members of the room. An imported message keeps its original names, even those
+/// of non-members.
 pub(crate) fn find<V: View>(
     context: &Context<'_, V>,
     room_name: &str,
@@ -143,11 +145,11 @@ pub(crate) fn find<V: View>(
             && !is_import
             && blocks::is_blocked(&read, context.who.id, named.id)?
         {
-            // He does not want to hear of it, and nobody is to learn that.
+            // This user has blocked the sender. Drop the mention without an error, which would reveal the block.
             continue;
         }
         match named.filter(|_| member.is_some()) {
-            // Two names may be those of one.
+            // Two names may belong to the same user.
             Some(named) if called.contains(&named) => {}
             Some(named) => {
                 names.push(if is_import { user } else { named.name.clone() });
@@ -167,7 +169,7 @@ pub(crate) fn find<V: View>(
     })
 }
 
-/// They are to hear of the message, but for its sender.
+/// Writes a mention row for each mentioned user except the sender.
 pub(crate) fn put<V: View>(context: &mut Context<'_, V>, site: Site, sender: UserId, called: &Called) {
     let Site { room, seq, .. } = site;
     for user in called.users.iter().copied() {
@@ -180,7 +182,7 @@ pub(crate) fn put<V: View>(context: &mut Context<'_, V>, site: Site, sender: Use
     }
 }
 
-/// The same of a message that was there before: what is unread for them is another number now.
+/// Like `put`, for an existing message. Also notes in the journal that the users' unread counts have changed.
 pub(crate) fn put_later<V: View>(context: &mut Context<'_, V>, site: Site, sender: UserId, called: &Called) {
     put(context, site, sender, called);
     for user in &called.users {
@@ -188,7 +190,7 @@ pub(crate) fn put_later<V: View>(context: &mut Context<'_, V>, site: Site, sende
     }
 }
 
-/// The message calls nobody any more: whom it did hears that less is unread.
+/// Removes all mentions of a message, and notes in the journal that the users' unread counts have changed.
 pub(crate) fn take_back<V: View>(context: &mut Context<'_, V>, site: Site, kept: Option<&str>) -> Result<(), Fatal> {
     let Site { room, seq, .. } = site;
     for user in called(&context.read(), kept)? {
@@ -216,7 +218,7 @@ fn tell<V: View>(context: &mut Context<'_, V>, Site { room, seq, .. }: Site, use
     });
 }
 
-/// Whoever is gone, or has another's name by now, has no row.
+/// Resolves the stored mentions of a message to user ids. Names that belong to no user are skipped.
 pub(crate) fn called<V: View + ?Sized>(read: &Reader<'_, V>, kept: Option<&str>) -> Result<Vec<UserId>, Fatal> {
     match Mentions::of_text(kept) {
         Mentions::Nobody => Ok(Vec::new()),
@@ -230,7 +232,7 @@ pub(crate) fn called<V: View + ?Sized>(read: &Reader<'_, V>, kept: Option<&str>)
     }
 }
 
-/// How many messages behind a seq call the member, counted up to [`MENTIONS_COUNTED_MAX`].
+/// Counts the messages after the seq `behind` that mention the member, up to [`MENTIONS_COUNTED_MAX`].
 pub(crate) fn count<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,

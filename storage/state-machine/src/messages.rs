@@ -1,8 +1,8 @@
-//! Sending. A send reads and writes a constant number of small rows for each message, whatever the
-//! room's size, history or number of members.
+//! Sending messages. A send reads and writes a constant number of small rows for each message, whatever the room's
+//! size, history or number of members.
 //!
-//! For conditions the entity is the room: `If-Match` sends only if nothing in the room has changed
-//! since, and `If-None-Match: *` never sends, because the room exists.
+//! Conditions apply to the room: `If-Match` sends only if nothing in the room has changed since that revision, and
+//! `If-None-Match: *` never sends, because the room exists.
 
 use std::collections::BTreeSet;
 
@@ -26,10 +26,10 @@ use crate::view::View;
 use crate::{blocks, fields, mentions, names, push, receipts, threads};
 
 const KIND_DEFAULT: &str = "text";
-/// Somebody came, the title is another one: nobody has to read it.
+/// The kind of system notices, such as a join or a new title. They never count as unread.
 pub(crate) const KIND_UNCOUNTED: &str = "system";
 
-/// One message, or a batch that is applied whole or not at all. A batch is one change: one rev.
+/// Sends one message, or a batch atomically. A batch is one change and takes one revision.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SendMessages {
     pub room: String,
@@ -43,19 +43,19 @@ pub struct NewMessage {
     pub text: String,
     /// 1–128 bytes; deduplicates per sender and room.
     pub client_id: Option<String>,
-    /// None: `text`.
+    /// Defaults to `text`.
     pub kind: Option<String>,
     pub reply_to: Option<Seq>,
     /// A JSON object as text.
     pub attributes: Option<String>,
-    /// Root only, for imports; the sender must exist (or be `root`).
+    /// For imports, by admins and root only. The sender must be an existing user or `root`.
     pub sender: Option<String>,
-    /// Root only, for imports.
+    /// For imports, by admins and root only.
     pub sent_at_ms: Option<u64>,
-    /// The message that it answers in a thread of its own.
+    /// The root message of the thread, if this is a reply in a thread.
     pub thread: Since<4, Option<Seq>>,
     pub mentions: Since<4, Mentions>,
-    /// The caller must be allowed to read them.
+    /// The attached files. The caller must be allowed to read them.
     pub files: Since<4, Vec<FileId>>,
 }
 
@@ -67,7 +67,7 @@ impl NewMessage {
         fields::optional(&self.sender, |name| names::check("sender", name))?;
         self.sent_at_ms.map_or(Ok(()), fields::sent_at_ms)?;
         if self.reply_to.is_some_and(|seq| seq.0 == 0) {
-            return Err(Rejection::new(Code::BadRequest, "reply_to: seqs count from 1"));
+            return Err(Rejection::new(Code::BadRequest, "reply_to: must be at least 1"));
         }
         self.mentions.0.check(self.thread.0.is_some())?;
         files::check_list(&self.files.0)?;
@@ -79,8 +79,8 @@ impl NewMessage {
 }
 
 impl SendMessages {
-    /// What nodes of before [`RECEIPTS`] refuse, and every node does as long as there may be one. After the check of
-    /// the command.
+    /// Applies the smaller limit on attributes of cluster versions before [`RECEIPTS`]. All nodes must apply it while
+    /// the cluster may contain an older build. Call it after the command's own check.
     pub(crate) fn check_before_receipts(&self) -> Result<(), Rejection> {
         let mut attributes = self.messages.iter().filter_map(|message| message.attributes.as_deref());
         attributes.try_for_each(|text| fields::attributes_bytes(text, ATTRIBUTES_BYTES_MAX))
@@ -99,17 +99,17 @@ impl Rules for SendMessages {
         names::check("room", &self.room)?;
         let count = self.messages.len();
         if count == 0 || (!self.batch && count > 1) {
-            let detail = "a batch has at least one message, and a single send exactly one";
+            let detail = "a batch must have at least one message, and a single send exactly one";
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         if count > BATCH_MESSAGES_MAX {
             return too_large(format!(
-                "a batch has at most {BATCH_MESSAGES_MAX} messages, this one {count}"
+                "a batch may have at most {BATCH_MESSAGES_MAX} messages, but this one has {count}"
             ));
         }
         self.messages.iter_mut().try_for_each(NewMessage::check)?;
         if self.messages.iter().map(|message| message.text.len()).sum::<usize>() > BODY_BYTES_MAX {
-            return too_large(format!("a batch has at most {BODY_BYTES_MAX} bytes"));
+            return too_large(format!("a batch may have at most {BODY_BYTES_MAX} bytes of text"));
         }
         Ok(())
     }
@@ -159,7 +159,7 @@ impl Again for SendMessages {
     }
 }
 
-/// Seqs as runs of neighbours.
+/// Compresses seqs into runs of consecutive numbers, each as (first, count).
 fn runs(seqs: &[Seq]) -> Vec<(Seq, u64)> {
     let mut runs: Vec<(Seq, u64)> = Vec::new();
     for seq in seqs {
@@ -171,7 +171,7 @@ fn runs(seqs: &[Seq]) -> Vec<(Seq, u64)> {
     runs
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<Done<SendAnswer>, Stop> {
     let SendMessages {
@@ -204,7 +204,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
 
     let mut tail = before;
     let mut sent = Vec::with_capacity(messages.len());
-    // Something else is unread for them than the messages tell.
+    // Users whose unread counts change in a way that clients cannot derive from the new messages.
     let mut recounted: BTreeSet<UserId> = BTreeSet::new();
     let mut forwarded = 0;
     for message in messages {
@@ -241,7 +241,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
         .iter()
         .map(|sent| sent.rev)
         .max()
-        .expect("the check of the command left at least one");
+        .expect("a checked command has at least one message");
     let answer = if batch {
         SendAnswer::Batch(SentBatch {
             room: room_name,
@@ -266,7 +266,7 @@ fn send<V: View>(context: &mut Context<'_, V>, command: SendMessages) -> Result<
     Ok(Done { answer, replayed })
 }
 
-/// One message, sent now or before.
+/// A stored message: either a new one, or an earlier one with the same client id.
 struct Stored {
     seq: Seq,
     rev: Revision,
@@ -343,7 +343,7 @@ fn one<V: View>(
         let thread = message.thread.0;
         mentions::put(context, Site { room, thread, seq }, sender.id, &called);
     } else if message.thread.0.is_some() {
-        // By the message alone nobody can tell that it does not call him now.
+        // An imported reply adds no unread mentions. Clients cannot see that from the message, so send them the counts.
         recounted.extend(&called.users);
         push::note_imported_answer(context, room, seq)?;
     }
@@ -385,7 +385,7 @@ fn one<V: View>(
     })
 }
 
-/// The answer that the first message under the client id got.
+/// Returns the earlier message with this client id. Refuses the send if its text or files differ.
 fn sent_before<V: View>(
     context: &Context<'_, V>,
     room: RoomId,
@@ -413,7 +413,8 @@ fn sent_before<V: View>(
     })
 }
 
-/// What the message said first. None after a redaction: nobody knows, and whatever comes again is taken for it.
+/// Returns the original text of a message. `None` after a redaction: the text is unknown, so any retry counts as a
+/// match.
 fn first_text<V: View>(
     context: &Context<'_, V>,
     room: RoomId,
@@ -430,7 +431,8 @@ fn first_text<V: View>(
     Ok(Some(first.text))
 }
 
-/// With the name that he had then, and the one that he has now.
+/// Resolves the sender of an import. Returns the sender under the given name, which may be a former one, and the user's
+/// current name.
 fn sender_named<V: View>(context: &Context<'_, V>, name: String) -> Result<(Who, Option<String>), Stop> {
     if name == names::ROOT {
         return Ok((Who::new(UserId::ROOT, name), None));

@@ -1,39 +1,40 @@
-//! Which names users, rooms and locks may have.
+//! Validation of the names of users, rooms and locks.
 
 use unicode_normalization::is_nfc;
 
 use crate::limits::NAME_BYTES_MAX;
 use crate::rejection::{Code, Rejection};
 
-/// The administrator's name. No user can have it: he is not stored, and never a member.
+/// The administrator's name, which no user can take. Root is not stored and is never a member of a room.
 pub const ROOT: &str = "root";
 
-/// 1–128 bytes of UTF-8 in NFC, without white space, control characters or `/`.
-/// Refuses with [`Code::BadRequest`].
+/// Checks that a name is 1–128 bytes of UTF-8 in NFC, without white space, control characters or `/`. Refuses other
+/// names with [`Code::BadRequest`].
 pub fn valid_name(name: &str) -> Result<(), Rejection> {
     check("name", name)
 }
 
-/// As [`valid_name`]; the refusal calls the name `what` (for example `room`).
+/// Like [`valid_name`], but the error text begins with `what` (for example `room`).
 pub fn check(what: &str, name: &str) -> Result<(), Rejection> {
     check_length(what, name, NAME_BYTES_MAX)
 }
 
-/// A name with its own bound in bytes.
+/// Like `check`, with a custom length limit in bytes.
 pub(crate) fn check_length(what: &str, name: &str, bytes_max: usize) -> Result<(), Rejection> {
     let refuse = |reason: String| Err(Rejection::new(Code::BadRequest, format!("{what}: a name {reason}")));
     if name.is_empty() {
         return refuse("must not be empty".to_owned());
     }
     if name.len() > bytes_max {
-        return refuse(format!("has at most {bytes_max} bytes, this one has {}", name.len()));
+        return refuse(format!("may have at most {bytes_max} bytes, not {}", name.len()));
     }
-    // Nearly all names; and names are checked in each command, where it is accepted and where it is applied.
+    // Fast path for nearly all names. Every command's names are checked twice: when it is accepted and when it is
+    // applied.
     if name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'/') {
         return Ok(());
     }
     if name.chars().any(|c| c.is_whitespace() || c.is_control() || c == '/') {
-        return refuse("has no white space, no control characters and no '/'".to_owned());
+        return refuse("must not contain white space, control characters or '/'".to_owned());
     }
     // Two names that look the same must be the same.
     if !name.is_ascii() && !is_nfc(name) {
@@ -84,7 +85,7 @@ mod tests {
             assert_eq!(rejection.code, Code::BadRequest, "{name:?}");
             assert!(rejection.detail.starts_with("room: "), "{}", rejection.detail);
         }
-        // 43 characters of 3 bytes are too many bytes.
+        // 43 characters of 3 bytes each exceed the limit of 128 bytes.
         assert!(valid_name(&"张".repeat(43)).is_err());
         assert!(valid_name(&"张".repeat(42)).is_ok());
     }

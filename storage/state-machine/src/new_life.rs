@@ -1,14 +1,15 @@
-//! What a stored state goes through when a new cluster begins with it: a backup is restored, or what one node had is
+//! Starts a new epoch: prepares a stored state for a new cluster, after a backup is restored or a single node's data is
 //! recovered. The same state and the same time always give the same bytes.
 //!
-//! - The epoch is the time in seconds, so positions of the old life are refused.
-//! - Revisions and the ids of users and rooms go on from the time in microseconds. No store makes a million changes a second,
-//!   so two lives that begin with the same backup never give the same number to different things.
-//! - Sessions and tokens for new passwords end: they may have been ended, or used, after the backup.
-//! - Devices go, as their sessions do. So nothing is sent again, and a copy for a trial notifies nobody.
-//! - Locks end, and whoever waited for one was refused.
-//! - Elections and services begin empty: what lives comes back with its next heartbeat. Records keep the rest of their ttl.
-//! - Idempotency keys stay: a write from before the backup is not done twice.
+//! - The new epoch is the time in seconds, so positions from the old epoch are refused.
+//! - Revisions, user ids and room ids continue from the time in microseconds. No store makes a million changes a
+//!   second, so two clusters restored from the same backup never give the same number to different things.
+//! - Sessions and password reset tokens are deleted, because they may have been revoked or used after the backup.
+//! - Devices are deleted with their sessions. So no notification is sent twice, and a test copy notifies nobody.
+//! - Locks are deleted, and requests that were waiting for one are recorded as refused.
+//! - Elections and services start empty; live programs return with their next heartbeat. Records keep the rest of their
+//!   ttl.
+//! - Idempotency keys are kept, so a write from before the backup is not applied twice.
 
 use crate::apply::dedup;
 use crate::consumers;
@@ -22,21 +23,22 @@ use crate::rows::{Decided, ExpiryRow, JournalStartRow, LockRow, Row, SystemRow, 
 use crate::version::JOURNAL;
 use crate::view::{Change, Overlay, View, successor};
 
-/// Those who wait for locks, and records with a ttl, are dealt with in batches of this size, so that memory stays bounded.
+/// Lock waiters and records with a ttl are processed in batches of this size, so that memory stays bounded.
 const ROWS_AT_ONCE: usize = 1000;
 
-/// Makes the changes batch by batch. After an interruption another one may go on with what is there.
+/// Produces the changes for a new epoch, batch by batch. After an interruption, a new instance can continue from the
+/// partly changed state.
 #[derive(Debug)]
 pub struct NewLife {
     space: SpaceId,
     begins_us: u64,
-    /// Where the next records with a ttl begin. None: the queue of expiry is still the old one.
+    /// The key at which the next batch of records with a ttl begins. `None` until the old expiry queue is deleted.
     records_from: Option<Vec<u8>>,
     is_done: bool,
 }
 
 impl NewLife {
-    /// Begins at this time, in microseconds since 1970.
+    /// Prepares an epoch that begins at this time, in microseconds since 1970.
     pub fn at(begins_us: u64) -> Self {
         Self {
             space: SpaceId::MAIN,
@@ -46,7 +48,7 @@ impl NewLife {
         }
     }
 
-    /// What to write next, as one batch. None: the new life has begun.
+    /// Returns the next batch of changes to write, or `None` when the new epoch has begun.
     pub fn next(&mut self, view: &dyn View) -> Result<Option<Vec<Change>>, Fatal> {
         if self.is_done {
             return Ok(None);
@@ -59,7 +61,7 @@ impl NewLife {
         Ok(Some(state.into_changes()))
     }
 
-    /// Answers those who wait for locks, as if they had left. False: nobody waits any more.
+    /// Removes a batch of lock waiters and records their requests as refused. Returns false if there were none left.
     fn refuse_waiters(&self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
         let range = Group::all::<at::Waiter>().range(space);
@@ -79,7 +81,7 @@ impl NewLife {
         Ok(!waiters.is_empty())
     }
 
-    /// Makes a queue of expiry that has only the records. False: it is complete.
+    /// Rebuilds the expiry queue with only the records, one batch per call. Returns false when the queue is complete.
     fn queue_records(&mut self, state: &mut Overlay<&dyn View>) -> Result<bool, Fatal> {
         let space = self.space;
         let range = Group::all::<at::RecordTimer>().range(space);
@@ -121,7 +123,7 @@ impl NewLife {
             Group::all::<at::Service>(),
             Group::all::<at::Instance>(),
             Group::all::<at::InstanceTimer>(),
-            // Nobody has a position from which he could read these.
+            // These are read by position, and positions from the old epoch are refused.
             Group::all::<at::Journal>(),
             Group::all::<at::KindBlock>(),
             Group::all::<at::Audit>(),
@@ -143,11 +145,11 @@ impl NewLife {
             }
             None => state.delete(at::Timers {}.encode(space)),
         }
-        // Nodes that write the audit down say so again.
+        // Nodes that write an audit log will register again.
         state.delete(at::Auditors {}.encode(space));
         consumers::begin_new_life(state, space)?;
 
-        // Also with a clock that is wrong, nothing goes back.
+        // Never decrease the epoch, the revision or the ids, even if the clock is wrong.
         let seconds = u32::try_from(self.begins_us / 1_000_000).unwrap_or(u32::MAX);
         let from = |old: u64| self.begins_us.max(old.saturating_add(1));
         let revision = Revision(from(old.revision.0));

@@ -1,5 +1,5 @@
-//! A new password for who has lost the old one, or never had one. An admin asks for a token and gives it to the user, who
-//! sets the password with it, once.
+//! Password reset, for a user who has lost their password or never had one. An admin requests a token and gives it to
+//! the user, who can set a password with it once.
 
 use bincode::{Decode, Encode};
 
@@ -16,20 +16,20 @@ use crate::version::PASSWORD_TOKENS;
 use crate::view::View;
 use crate::{fields, names};
 
-/// The one token that a user has for this: a new one takes its place, and any new password ends it.
+/// A user's password reset token. A new token replaces it, and any password change deletes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct PasswordTokenRow {
     token: TokenHash,
-    /// On the replicated clock.
+    /// The expiry time, on the replicated clock.
     expires_ms: u64,
 }
 
-/// Makes the token good for a new password of the user. For admins.
+/// Stores a password reset token for the user. Admins only.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AllowPassword {
     pub user: String,
     pub token: TokenHash,
-    /// On the replicated clock.
+    /// The token's lifetime, on the replicated clock.
     pub ttl_ms: u64,
 }
 
@@ -64,7 +64,8 @@ impl Rules for AllowPassword {
     }
 }
 
-/// Gives the user a new password, and ends all of his sessions. For the node, which has the token from whoever asks.
+/// Sets a user's password with a reset token, and ends all of the user's sessions. Root only: the node proposes it with
+/// the token from the request.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SetPassword {
     pub user: String,
@@ -102,7 +103,7 @@ impl Rules for SetPassword {
     }
 }
 
-/// A token that was given for the password before is good for nothing.
+/// Deletes the user's password reset token, if there is one.
 pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let place = at::PasswordToken { user };
     if context.read().row(place)?.is_some() {
@@ -112,7 +113,8 @@ pub(crate) fn forget<V: View>(context: &mut Context<'_, V>, user: UserId) -> Res
     Ok(())
 }
 
-/// Whether [`SetPassword`] would be done: a node asks before it makes a hash, which is dear. For the node itself.
+/// Checks whether [`SetPassword`] would succeed. A node asks this before it computes the expensive password hash. Root
+/// only.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MaySetPassword {
     pub user: String,
@@ -138,7 +140,8 @@ impl Ask for MaySetPassword {
     }
 }
 
-/// The user, if the token is his. That there is no such user is nobody's business who has none.
+/// Returns the user's id if the reset token is valid. An unknown user gives the same result as a wrong token, so that
+/// callers cannot find out which users exist.
 fn holder<V: View + ?Sized>(
     read: &Reader<'_, V>,
     name: &str,

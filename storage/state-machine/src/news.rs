@@ -1,9 +1,9 @@
-//! All that concerns somebody, from all his rooms, in one order: what his feed tells. Contents are those of the state that
-//! is asked, so that what comes late is never older than what is there.
+//! The user feed: the events of all of a user's rooms, and the user's private events, in one order. Events carry the
+//! contents of the queried state, so a late event never overwrites newer data in a client.
 //!
-//! A node asks once for all who follow it ([`FollowJournal`]). A reader who is behind asks for himself: the journal, which
-//! names everything that anybody did ([`GetNews`]), or, if that is too much, those of his rooms that have changed
-//! ([`GetNewsOfRooms`]). Both tell the same.
+//! A node runs one query for all of its connected readers ([`FollowJournal`]). A reader that is behind catches up with
+//! its own queries. It reads the journal, which lists the changes of all users ([`GetNews`]), or, if that is too long,
+//! only those of its rooms that have changed ([`GetNewsOfRooms`]). Both lead to the same result.
 
 mod by_rooms;
 
@@ -26,31 +26,31 @@ use crate::rows::{MemberRow, RoomTailRow, Row, SystemRow, UserRoomRow};
 use crate::stream::{RoomChangeBody, told_at};
 use crate::view::View;
 
-/// Changes of the store that one question looks through.
+/// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 4096;
-/// A page ends with the event that brings it above either of these.
+/// A page ends with the event that reaches this count or `BYTES_MAX`.
 const NEWS_MAX: usize = 256;
 const BYTES_MAX: usize = 256 << 10;
 
-/// Who listens.
+/// The users for whom a query builds feed events.
 pub trait Audience: Sync {
-    /// Somebody follows the room.
+    /// Returns whether any of the users follows the room.
     fn has_room(&self, room: RoomId) -> bool;
-    /// He listens himself.
+    /// Returns whether this user is in the audience.
     fn has_user(&self, user: UserId) -> bool;
-    /// Those who follow the room.
+    /// Returns the users who follow the room.
     fn in_room(&self, room: RoomId) -> Vec<UserId>;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct News {
-    /// Who has seen it goes on here.
+    /// The position from which a client resumes after this event.
     pub position: Position,
     pub to: To,
     pub body: NewsBody,
 }
 
-/// Whom it concerns.
+/// The recipients of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum To {
     Members(RoomId),
@@ -59,34 +59,34 @@ pub enum To {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NewsBody {
-    /// As the room's own stream tells it.
+    /// An event of a room, the same as in the room's own stream.
     Room {
         room: String,
         change: RoomChangeBody,
     },
-    /// He is a member from now on.
+    /// The user has joined a room.
     Joined {
         user: String,
         summary: Box<Summary>,
     },
-    /// A member has got or read more.
+    /// A member's delivery or read receipt has advanced.
     Receipt {
         room: String,
         reading: MemberReading,
     },
-    /// What is unread for him.
+    /// The user's unread counts in a room.
     Unread {
         room: String,
         unread: Unread,
     },
-    /// Somebody with whom he shares a room looks otherwise now, or he himself.
+    /// The user's own profile has changed, or that of somebody who shares a room with the user.
     Profile(Arc<User>),
-    /// He was away for so long that anybody may.
+    /// Any profile may have changed, because the reader was away for too long to list them.
     AllProfiles,
     Own(Own),
 }
 
-/// A part of a change, and what it has to tell.
+/// One item of a journal change, with the feed events that it produces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Step {
     pub rev: Revision,
@@ -94,7 +94,8 @@ pub struct Step {
     pub news: Vec<News>,
 }
 
-/// What happened after a position, for the audience of a node. None: the journal does not reach back so far. For the node itself.
+/// Reads the feed events after a position for all of a node's readers. The answer is `None` if the journal does not
+/// reach back that far. Root only.
 pub struct FollowJournal<'a> {
     pub after: Position,
     pub audience: &'a dyn Audience,
@@ -103,18 +104,18 @@ pub struct FollowJournal<'a> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Steps {
     pub steps: Vec<Step>,
-    /// Who has left which room, in these steps and in the changes behind them that are known already. What a room shows may be
-    /// newer than that.
+    /// The users who leave a room in these steps, or in the later changes that this query has read. Events carry a
+    /// room's current contents, which may be newer than the user's departure.
     pub leaving: Vec<(RoomId, UserId)>,
     pub next: Position,
-    /// More has happened already.
+    /// Whether more changes follow `next`.
     pub more: bool,
 }
 
 impl Ask for FollowJournal<'_> {
     type Answer = Option<Steps>;
 
-    /// What a node asks for is hardly ever more than what has just come.
+    /// A node follows the journal closely, so it rarely reads more than the latest changes.
     fn may_take_long(&self) -> bool {
         false
     }
@@ -127,7 +128,7 @@ impl Ask for FollowJournal<'_> {
         if !who.is_root() {
             return Err(RootsOnly::KeepPlace.into());
         }
-        // What a node tells all who listen, it tells whole.
+        // Batches are never split in events that a node shares among all of its readers.
         let page = Page {
             after: self.after,
             through: system.revision,
@@ -137,13 +138,14 @@ impl Ask for FollowJournal<'_> {
     }
 }
 
-/// What the caller has not seen of all that concerns him. The rooms are those that he is in, by their ids.
+/// Reads the caller's feed after a position, from the journal. `rooms` holds the sorted ids of the caller's rooms.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetNews<'a> {
-    /// Whose rooms they are: somebody else may have his name by now.
+    /// The user that `rooms` belongs to. It is compared with the caller, because another user may have taken the name
+    /// since.
     pub user: UserId,
     pub after: Position,
-    /// The state that `rooms` is of.
+    /// The revision at which `rooms` was read.
     pub through: Revision,
     pub rooms: &'a [RoomId],
 }
@@ -207,7 +209,8 @@ impl Ask for GetNews<'_> {
     }
 }
 
-/// Refuses whoever has no feed, and a position that is of no use. The page of one who is ahead of this state.
+/// Refuses a caller without a feed, and a position from another epoch. Returns an empty page if the position is ahead
+/// of this state.
 fn check<V: View + ?Sized>(
     read: &Reader<'_, V>,
     system: &SystemRow,
@@ -229,7 +232,8 @@ fn check<V: View + ?Sized>(
     }))
 }
 
-/// What was before he came into a room is in its summary, and what is in a room that he has left is not for him.
+/// Drops room events from before the user joined, which the room's summary covers, and those of rooms that the user has
+/// left.
 fn keep_from_joining<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, news: &mut Vec<News>) -> Result<(), Fatal> {
     let mut joined: BTreeMap<RoomId, Option<Revision>> = BTreeMap::new();
     for one in news.iter() {
@@ -249,11 +253,11 @@ fn keep_from_joining<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, news: &m
     Ok(())
 }
 
-/// What a question is to bring.
+/// The range of the journal that a query reads.
 struct Page {
     after: Position,
     through: Revision,
-    /// It may end in the midst of a batch.
+    /// Whether the page may end in the middle of a batch.
     may_cut: bool,
 }
 
@@ -268,7 +272,7 @@ fn steps<V: View + ?Sized>(
         through,
         may_cut,
     } = page;
-    // The journal counts what a change touched, a position what is told of it: a batch is one thing and many messages.
+    // A position's index counts events, not journal items: a batch is one journal item but many events.
     let (from, seen) = match after.index {
         Position::WHOLE => (after, 0),
         seen => {
@@ -341,7 +345,7 @@ fn steps<V: View + ?Sized>(
     }
     let more = is_cut && next.revision < through;
     if !more {
-        // Nothing else happened up to there.
+        // No other change happened up to `through`.
         next = Position {
             revision: through,
             ..now
@@ -355,11 +359,11 @@ fn steps<V: View + ?Sized>(
     }))
 }
 
-/// How many events it may be.
+/// Returns how many position indexes a journal item takes.
 pub(crate) fn units(touched: &Touched) -> u32 {
     match touched {
         Touched::Messages { first, last, .. } => u32::try_from(last.0 - first.0 + 1).expect("a batch is bounded"),
-        // The others hear of it, and he does.
+        // One event for the room's members, and one with the user's own unread counts.
         Touched::Receipt { .. } => 2,
         _ => 1,
     }
@@ -374,7 +378,7 @@ impl News {
         }
     }
 
-    /// None: he is no member any more.
+    /// Builds the event for a user who has joined a room. `None` if the user is not a member any more.
     fn of_joining<V: View + ?Sized>(
         read: &Reader<'_, V>,
         position: Position,
@@ -395,7 +399,7 @@ impl News {
         }))
     }
 
-    /// About, in memory.
+    /// Returns the approximate size in memory.
     fn bytes(&self) -> usize {
         let of_message = |message: &Message| {
             message.text.as_ref().map_or(0, String::len)
@@ -416,7 +420,7 @@ impl News {
     }
 }
 
-/// A member as he stands in a room.
+/// The current state of a user's membership in a room.
 struct InRoomNow {
     room: String,
     user: String,
@@ -425,7 +429,7 @@ struct InRoomNow {
 }
 
 impl InRoomNow {
-    /// None: he is none any more, or the room is gone.
+    /// Reads the membership. `None` if the user is not a member, or the room was deleted.
     fn of<V: View + ?Sized>(read: &Reader<'_, V>, room: RoomId, user: UserId) -> Result<Option<Self>, Fatal> {
         let (Some(room_row), Some(user_row)) = (read.row(at::Room { room })?, read.row(at::User { user })?) else {
             return Ok(None);
@@ -466,14 +470,14 @@ impl InRoomNow {
 
 struct Teller<'a, V: View + ?Sized> {
     read: &'a Reader<'a, V>,
-    /// None: the room is gone.
+    /// Cached room names. `None` for a deleted room.
     names: BTreeMap<RoomId, Option<String>>,
-    /// Rooms that somebody of the audience has come into meanwhile.
+    /// Rooms that a user in the audience has joined within this page.
     joined: BTreeSet<RoomId>,
     may_cut: bool,
     told: usize,
     bytes: usize,
-    /// Where the page ends, in the midst of a batch.
+    /// The position at which the page ends, if that is in the middle of a batch.
     stopped: Option<Position>,
 }
 
@@ -497,7 +501,7 @@ impl<V: View + ?Sized> Teller<'_, V> {
         Ok(name)
     }
 
-    /// Those of the audience who share a room with the user, and he himself.
+    /// Returns the users in the audience who share a room with `user`, including `user`.
     fn acquainted(&self, user: UserId, audience: &dyn Audience) -> Result<BTreeSet<UserId>, Fatal> {
         let mut found: BTreeSet<UserId> = audience.has_user(user).then_some(user).into_iter().collect();
         let range = Group::of::<at::UserRoom>(user).range(self.read.space);
@@ -510,13 +514,14 @@ impl<V: View + ?Sized> Teller<'_, V> {
         Ok(found)
     }
 
-    /// In large rooms there would be too many.
+    /// Returns whether members get each other's receipts as events. Large rooms would produce too many.
     fn tells_receipts(&self, room: RoomId) -> Result<bool, Fatal> {
         let tail = self.read.row(at::RoomTail { room })?;
         Ok(tail.is_some_and(|tail| tail.members <= TOLD_MEMBERS_MAX))
     }
 
-    /// What there is to tell to this audience, but for the first units. `place` is the position behind so many.
+    /// Builds the audience's events for one journal item, without the first `skip` units. `place(n)` returns the
+    /// position after `n` units.
     fn tell(
         &mut self,
         rev: Revision,
@@ -559,7 +564,7 @@ impl<V: View + ?Sized> Teller<'_, V> {
                     self.add(&mut news, News::of_room(place(1), room, name, change));
                 }
             }
-            // The members whom it could not tell one by one.
+            // A very large room has no `Left` item for each member, so send one event to all of them.
             Touched::RoomDeleted { room } if has_room(room) => {
                 if let Some(gone) = self.read.row(at::GoneRoom { room })? {
                     let (position, to) = (place(1), To::Members(room));
@@ -568,7 +573,7 @@ impl<V: View + ?Sized> Teller<'_, V> {
                 }
             }
             Touched::Joined { room, user } if audience.has_user(user) => {
-                // Who has left since, and come again, hears of that.
+                // Skip this join if the user has left and joined again since. The later join has its own event.
                 let is_present = |member: &InRoomNow| member.row.joined.0 == rev;
                 if InRoomNow::of(self.read, room, user)?.is_some_and(|member| is_present(&member))
                     && let Some(joined) = News::of_joining(self.read, place(1), room, user)?
@@ -589,7 +594,7 @@ impl<V: View + ?Sized> Teller<'_, V> {
                 if follows && skip == 0 {
                     self.add(&mut news, member.receipt(place(1), room));
                 }
-                // Who has come again since then is told that.
+                // If the user has joined again since, the event for that join carries the unread counts.
                 if hears && member.row.joined.0 <= rev {
                     let unread = member.unread(self.read, place(2), room)?;
                     self.add(&mut news, unread);
@@ -637,7 +642,7 @@ impl<V: View + ?Sized> Teller<'_, V> {
                     let body = NewsBody::Own(own);
                     self.add(&mut news, News { position, to, body });
                 }
-                // Several make one unit: who has not seen the last sees them all again.
+                // These events form one unit: a client that resumes before the last one gets all of them again.
                 if let Some(last) = news.last_mut() {
                     last.position = place(1);
                 }

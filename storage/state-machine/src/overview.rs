@@ -1,5 +1,5 @@
-//! What a client shows first: the caller's rooms, each with its last message. Which of them come first, the node knows that
-//! is asked: see [`ListActivity`].
+//! The overview that a client shows first: the caller's rooms, each with its last message. The queried node decides the
+//! order of the rooms: see [`ListActivity`].
 
 use crate::entity::{Message, Role, Room};
 use crate::ids::{Revision, RoomId, Seq, UserId};
@@ -14,18 +14,18 @@ use crate::rows::{MessageHead, RoomTailRow, Row, UserRoomRow};
 use crate::version::FEEDS;
 use crate::view::View;
 
-/// A room as one of its members finds it.
+/// A room as seen by one of its members.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
     pub room: Room,
     pub role: Role,
-    /// The room's last seq when he joined.
+    /// The room's last seq when the member joined.
     pub joined_seq: Seq,
     pub last_message: Option<Message>,
     pub unread: Unread,
 }
 
-/// None: he is no member, or there is no such room.
+/// Returns the room's summary for a user. `None` if the user is not a member or the room does not exist.
 pub(crate) fn summary<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -53,7 +53,7 @@ pub(crate) fn summary<V: View + ?Sized>(
     }))
 }
 
-/// Whoever has a feed: root is in no room.
+/// Refuses root, which is in no room and so has no feed, and cluster versions without feeds.
 pub(crate) fn check_has_feed<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) -> Result<(), Stop> {
     if who.is_root() {
         return Err(Refusal::NoFeedOfRoot.into());
@@ -65,7 +65,7 @@ pub(crate) fn check_has_feed<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who) 
     Ok(())
 }
 
-/// These rooms in their order, without those that the caller is not in.
+/// Reads the summaries of these rooms, in the given order. Skips rooms that the caller is not in.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetSummaries {
     pub rooms: Vec<RoomId>,
@@ -89,7 +89,7 @@ impl Ask for GetSummaries {
     }
 }
 
-/// One room, by its name.
+/// Reads the summary of one room, by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetSummary {
     pub room: String,
@@ -114,7 +114,7 @@ impl Ask for GetSummary {
     }
 }
 
-/// Which rooms the caller is in, all at once: for the node that he follows them on.
+/// Lists all of the caller's rooms, without paging. A node uses it to decide which rooms feed the caller's stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListMemberships;
 
@@ -152,13 +152,13 @@ impl Ask for ListMemberships {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Activity {
     pub room: RoomId,
-    /// The last message; of an empty room, its beginning.
+    /// The revision of the last message, or of the room's creation if it has no messages.
     pub message: Revision,
-    /// Anything that its feed tells.
+    /// The revision of the last change that appears in feeds.
     pub change: Revision,
 }
 
-/// That of each room, by id. For the node itself.
+/// Lists the activity of all rooms, ordered by id. Root only.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListActivity {
     pub after: Option<RoomId>,

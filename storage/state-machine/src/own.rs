@@ -1,5 +1,5 @@
-//! What concerns one user alone, for his feed: a room is over for him, a session has ended, he keeps something else for
-//! himself. A mark is kept for as long as the journal reaches back; what is older goes when the next one comes.
+//! Private events in a user's feed, such as leaving a room, the end of a session, or a change of the user's data. An
+//! event is kept for as long as the journal reaches back. Older ones are deleted when the user's next event is written.
 
 use bincode::{Decode, Encode};
 
@@ -13,26 +13,26 @@ use crate::rows::Row;
 use crate::version::FEEDS;
 use crate::view::View;
 
-/// Tags are never reused.
+/// A private event. Stored variant tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Own {
-    /// He left the room, was removed from it, or it is gone.
+    /// The user left the room or was removed from it, or the room was deleted.
     Left {
         room: String,
     },
-    /// He keeps something else under the key, or nothing more.
+    /// The user's data under this key was changed or deleted.
     Data {
         key: String,
     },
     SessionEnded {
         session: Revision,
     },
-    /// He may come into the room, or not any more.
+    /// The user was invited to the room, or the invitation has ended.
     Invitation {
         room: String,
         invited: bool,
     },
-    /// He has blocked somebody, or not any more.
+    /// The user has blocked or unblocked somebody.
     Blocked {
         user: String,
         blocked: bool,
@@ -44,10 +44,10 @@ pub struct OwnRow {
     what: Own,
 }
 
-/// More than the one that comes, so that old marks become fewer.
+/// The maximum number of old events that a new one deletes. It is more than one, so that a backlog shrinks.
 const SWEPT_MAX: usize = 4;
 
-/// Writes it down, in the order in which the change does it.
+/// Stores a private event. Events of the same change keep the order of the calls.
 pub(crate) fn note<V: View>(context: &mut Context<'_, V>, user: UserId, what: Own) -> Result<(), Fatal> {
     if context.version < FEEDS || user == UserId::ROOT {
         return Ok(());
@@ -73,7 +73,7 @@ pub(crate) fn note<V: View>(context: &mut Context<'_, V>, user: UserId, what: Ow
     Ok(())
 }
 
-/// What concerns him alone, from a change on, at most so many.
+/// Returns up to `limit` private events of the user, starting at revision `rev`.
 pub(crate) fn since<V: View + ?Sized>(
     read: &Reader<'_, V>,
     user: UserId,
@@ -88,7 +88,7 @@ pub(crate) fn since<V: View + ?Sized>(
         .collect()
 }
 
-/// What the change did to the user.
+/// Returns the user's private events of one revision.
 pub(crate) fn marks<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId, rev: Revision) -> Result<Vec<Own>, Fatal> {
     let place = |rev| at::Own { user, rev, index: 0 }.encode(read.space);
     let (from, to) = (place(rev), place(Revision(rev.0 + 1)));

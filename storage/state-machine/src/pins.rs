@@ -1,4 +1,4 @@
-//! Pinned messages: those that a room shows to everybody first. A redacted message is none.
+//! Pinned messages of a room. Redacting a message unpins it.
 
 use bincode::{Decode, Encode};
 
@@ -24,7 +24,8 @@ pub struct PinRow {
     at_ms: u64,
 }
 
-/// Pins a message, or not any more; what is so already stays. For the room's owners and moderators.
+/// Pins or unpins a message. Does nothing if the message is already in that state. For the room's owners and
+/// moderators.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PinMessage {
     pub room: String,
@@ -80,7 +81,7 @@ impl Rules for PinMessage {
     }
 }
 
-/// The pinned messages of a room, by their seq. For whoever may read it.
+/// Lists the pinned messages of a room, ordered by seq. For anyone who may read the room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListPins {
     pub room: String,

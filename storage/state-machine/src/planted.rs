@@ -1,25 +1,25 @@
-//! Planted bugs: mistakes that the fault tests must find, or they prove nothing.
+//! Planted bugs: deliberate mistakes that show that the fault tests can find real ones.
 //!
-//! A store is only as well tested as its tests are able to fail. So the mistakes that a store like this one could
-//! have are made on purpose, one at a time, each at the very place where it would be made; and a test shows which
-//! checker finds it, and how soon. They are there only with the cargo feature `testing`, which the ordinary
-//! `quorate` refuses to be built with: without it [`is_planted`] is a constant, and nothing is left of the
-//! mistakes. The binary `quorate-planted` has the one that `QUORATE_PLANTED_BUG` names, a simulation the one that
-//! it has called `plant` with.
+//! Each bug is typical of a replicated store, and is planted where it would really occur. Only one is active at a time,
+//! and a test shows which checker finds it, and how soon.
+//!
+//! The bugs exist only with the cargo feature `testing`, and the ordinary `quorate` binary refuses to build with that
+//! feature. Without it [`is_planted`] is a constant, so the compiler removes the bugs. The binary `quorate-planted`
+//! activates the bug named in `QUORATE_PLANTED_BUG`; a simulation calls `plant`.
 //!
 //! | name | the mistake | where |
 //! |---|---|---|
 //! | `ack-before-fsync` | an append counts as durable when it is written, before it is synced | `RocksDisk::commit`, `MemoryLog` |
-//! | `read-without-quorum` | who believes that he leads answers reads without asking a majority | `NodeCore::local_read_index` |
+//! | `read-without-quorum` | a node that believes it is the leader answers reads without asking a majority | `NodeCore::local_read_index` |
 //! | `vote-not-synced` | a vote is given before it is durable | `RocksDisk::commit`, `MemoryLog` |
-//! | `dedup-missing-from-snapshot` | an installed snapshot is without the records of idempotency keys | `Machine::install_snapshot` |
+//! | `dedup-missing-from-snapshot` | an installed snapshot lacks the idempotency records | `Machine::install_snapshot` |
 //! | `stream-resume-off-by-one` | a stream that is resumed begins one item too late | `stream` (`?after=`), `routes::stream` (`Last-Event-ID`) |
-//! | `token-reset-on-restart` | a fencing token is made of the time that its leader has led, and not of the revision | `locks`, `Clock::stamp` |
-//! | `expiry-by-local-clock` | what expires does so by the wall clock of whoever leads | `apply` |
+//! | `token-reset-on-restart` | a fencing token is derived from how long the leader has led, not from the revision | `locks`, `Clock::stamp` |
+//! | `expiry-by-local-clock` | expiry uses the leader's wall clock instead of the replicated clock | `apply` |
 
 use crate::keys::{Group, at};
 
-/// One of the mistakes.
+/// A bug that can be planted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Bug {
@@ -60,7 +60,7 @@ impl Bug {
     }
 }
 
-/// Whether this process has the bug. Never, without the feature.
+/// Always returns false, because the feature `testing` is off.
 #[cfg(not(feature = "testing"))]
 pub const fn is_planted(_bug: Bug) -> bool {
     false
@@ -75,26 +75,26 @@ mod on {
 
     use super::Bug;
 
-    /// The one that this process has; 0 for none. One of a process and not of a node: a bug is in a program.
+    /// The active bug, or 0 for none. It applies to the whole process, not to one node, as a real bug would.
     static PLANTED: AtomicU8 = AtomicU8::new(0);
 
-    /// Whether this process has the bug.
+    /// Returns whether this bug is active in this process.
     pub fn is_planted(bug: Bug) -> bool {
         PLANTED.load(Ordering::Relaxed) == bug as u8
     }
 
-    /// From now on this process has this bug, and no other.
+    /// Activates this bug in this process, in place of any other.
     pub fn plant(bug: Bug) {
         PLANTED.store(bug as u8, Ordering::Relaxed);
     }
 
-    /// From now on this process has no bug.
+    /// Deactivates the active bug.
     pub fn clear() {
         PLANTED.store(0, Ordering::Relaxed);
     }
 }
 
-/// What [`Bug::DedupMissingFromSnapshot`] leaves out.
+/// Returns the change that deletes all idempotency records, for [`Bug::DedupMissingFromSnapshot`].
 pub fn dedup_rows(space: crate::SpaceId) -> crate::Change {
     let std::ops::Range { start: from, end: to } = Group::all::<at::Dedup>().range(space);
     crate::Change::DeleteRange { from, to }

@@ -1,7 +1,7 @@
-//! Everything that one person has said in a room, redacted.
+//! Bulk redaction of all messages that one user has sent to a room.
 //!
-//! That may be much, so it is noted down, and the leader redacts message by message ([`crate::RedactMessage`]). A new leader
-//! goes on where the last one was.
+//! There may be many messages, so the request is stored as a task, and the leader redacts them one by one
+//! ([`crate::RedactMessage`]). A new leader continues where the previous one stopped.
 
 use bincode::{Decode, Encode};
 
@@ -19,7 +19,8 @@ use crate::rows::Row;
 use crate::version::MODERATION;
 use crate::view::View;
 
-/// Of a room: more are refused while all are at work; of those that are done, the oldest goes.
+/// The maximum number of bulk redactions stored per room. A new one replaces the oldest finished one, or is refused if
+/// all are still running.
 pub const PURGES_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -27,32 +28,33 @@ pub struct PurgeRow {
     sender: UserId,
     by: String,
     at_ms: u64,
-    /// Where to go on, and where to stop.
+    /// The next seq to check. The range stops before `end`.
     next: Seq,
     end: Seq,
     redacted: u64,
 }
 
-/// One that is not done yet: for whoever goes on with it.
+/// Marks an unfinished bulk redaction, so that the leader can find it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct PurgingRow {}
 
-/// Whose messages they are.
+/// The user whose messages are redacted.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Sender {
     Name(String),
-    /// Also somebody who is gone.
+    /// A user id, which also works for a deleted user.
     Id(UserId),
 }
 
-/// Begins to redact everything that somebody has said in a room until now. For owners and moderators, and himself.
+/// Starts redacting all messages that a user has sent to a room so far. Owners and moderators may do this for any user,
+/// others only for themselves.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RedactAllOf {
     pub room: String,
     pub sender: Sender,
-    /// Only behind this seq.
+    /// Redact only messages after this seq.
     pub after: Option<Seq>,
-    /// Only before this one.
+    /// Redact only messages before this seq.
     pub before: Option<Seq>,
 }
 
@@ -130,19 +132,19 @@ impl PurgeRow {
     }
 }
 
-/// The next part of one that is not done.
+/// The next step of an unfinished bulk redaction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Task {
     pub room: RoomId,
     pub began: Revision,
     pub room_name: String,
-    /// To be redacted.
+    /// The messages to redact.
     pub messages: Vec<Seq>,
-    /// Then this is next.
+    /// The seq at which to continue after this step.
     pub next: Seq,
 }
 
-/// What is to be done, if there is anything. Looks at so many messages.
+/// Returns the next step of an unfinished bulk redaction, if there is one. Checks at most `messages` messages.
 pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Option<Task>, Fatal> {
     let read = Reader { view, space };
     let range = Group::all::<at::Purging>().range(space);
@@ -151,7 +153,7 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
     };
     let at::Purging { room, began } = Place::decode(&key)?;
     let (Some(row), Some(purge)) = (read.row(at::Room { room })?, read.row(at::Purge { room, began })?) else {
-        // The room is gone.
+        // The room was deleted. An empty last step lets the leader finish the task.
         return Ok(Some(Task {
             room,
             began,
@@ -179,13 +181,13 @@ pub fn next_task(view: &dyn View, space: SpaceId, messages: usize) -> Result<Opt
     }))
 }
 
-/// Notes down how far it has come. For root: the leader.
+/// Records the progress of a bulk redaction. Root only: the leader proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AdvanceRedactions {
     pub room: RoomId,
     pub began: Revision,
     pub next: Seq,
-    /// By so many more.
+    /// The number of messages redacted in this step.
     pub redacted: u64,
 }
 
@@ -213,7 +215,7 @@ impl Rules for AdvanceRedactions {
         } = self;
         let mut is_done = true;
         if let Some(mut row) = context.read().row(at::Purge { room, began })? {
-            // What was given up may have been done after all: then this one comes again.
+            // A proposal that timed out may have been applied anyway. Do not count its retry twice.
             if next > row.next {
                 row.next = next;
                 row.redacted += redacted;
@@ -228,7 +230,8 @@ impl Rules for AdvanceRedactions {
     }
 }
 
-/// What is being redacted in a room, and what was. For owners and moderators; others see what is about themselves.
+/// Lists the running and finished bulk redactions of a room. Owners and moderators see all of them, others only those
+/// of their own messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListRedactions {
     pub room: String,
@@ -238,7 +241,7 @@ pub struct ListRedactions {
 pub struct Redactions {
     pub began: Revision,
     pub sender_id: UserId,
-    /// None: he is gone.
+    /// The sender's name. `None` if the user was deleted.
     pub sender: Option<String>,
     pub by: String,
     pub at_ms: u64,

@@ -1,7 +1,8 @@
-//! Notifications: where users are reached, what they want to hear of, and which messages are due.
+//! Push notifications: users' devices, their push settings, and which notifications are due.
 //!
-//! A send writes nothing for them. The leader follows the journal with [`FindDue`], and claims what it is about to send with
-//! [`ClaimDue`]. Of all nodes that claim the same stretch, one gets it (docs/adr/0021-notifications.md).
+//! Sending a message writes no notification rows. The leader follows the journal with [`FindDue`], and claims the
+//! notifications that it is about to send with [`ClaimDue`]. If several nodes claim the same range, only one succeeds
+//! (docs/adr/0021-notifications.md).
 
 mod claims;
 mod devices;

@@ -1,8 +1,8 @@
-//! Questions to a state, over the same view as apply. A query names the caller, because who may read what is
-//! decided in the same snapshot that answers. No question costs more than its page and a search:
-//! neither grows with the size of the room or the number of users.
+//! Read-only queries, over the same view as apply. A query names the caller, so that access is checked in the same
+//! snapshot that answers it. A paged query costs no more than its page and a search: neither grows with the size of the
+//! room or the number of users.
 //!
-//! A question is a type in the file of its concept, with its [`Ask`].
+//! Each query is a type that implements [`Ask`], in the file of its topic.
 
 mod list;
 
@@ -17,21 +17,21 @@ use crate::rejection::{Code, Fatal, Rejection, Stop, settle};
 use crate::rows::SystemRow;
 use crate::view::View;
 
-/// What can be asked. Nothing here has a default: whoever writes a question decides each part.
+/// A typed query. No method has a default, so that the author of a query must decide each of them.
 pub trait Ask: Send {
     type Answer: Send;
 
-    /// Reads hundreds of rows, or looks for its place among all messages of a room.
+    /// Returns whether the query may read hundreds of rows, or search among all messages of a room.
     fn may_take_long(&self) -> bool;
 
-    /// What is wrong with the question in itself, whatever the state.
+    /// Validates the query without reading the state.
     fn check(&self) -> Result<(), Rejection>;
 
-    /// In the order of the contract: 404, then 403.
+    /// Answers the query. Refusals must follow the order of the API contract: 404 before 403.
     fn answer(&mut self, state: &State<'_>) -> Result<Self::Answer, Stop>;
 }
 
-/// A question, and who asks it.
+/// A query together with its caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Query<Q> {
     pub space: SpaceId,
@@ -45,11 +45,11 @@ pub struct Answered<A> {
     pub epoch: Epoch,
     pub revision: Revision,
     pub answer: Result<A, Rejection>,
-    /// It tells of a room that the caller, an admin, is not in and could not look into otherwise.
+    /// Whether the answer shows a room that the caller is not in and may read only as an admin.
     pub as_admin: bool,
 }
 
-/// What a question is answered from.
+/// The state from which a query is answered, and the authenticated caller.
 pub struct State<'a> {
     pub(crate) read: Reader<'a, dyn View + 'a>,
     pub(crate) system: SystemRow,
@@ -80,7 +80,7 @@ pub fn query<Q: Ask>(view: &dyn View, query: &mut Query<Q>) -> Result<Answered<Q
     })
 }
 
-/// The checks in the order of the contract: 401, then those of the question.
+/// Authenticates the caller and then runs the query, because the API contract puts 401 before the query's own refusals.
 fn answer<Q: Ask>(
     read: Reader<'_, dyn View + '_>,
     system: SystemRow,
@@ -104,14 +104,14 @@ fn check<Q: Ask>(query: &Query<Q>) -> Result<(), Rejection> {
     query.question.check()
 }
 
-/// A query of whatever kind on its way to a state, which brings its answer back.
+/// A type-erased query. It is passed to the code that holds the state, and carries the answer back.
 pub trait Question: Send {
     fn may_take_long(&self) -> bool;
 
     fn put_to(&mut self, view: &dyn View) -> Result<(), Fatal>;
 }
 
-/// [`Question`] of a certain kind.
+/// The [`Question`] for one type of query, with a slot for its answer.
 pub struct Asked<Q: Ask> {
     query: Query<Q>,
     answered: Option<Answered<Q::Answer>>,
@@ -122,7 +122,7 @@ impl<Q: Ask> Asked<Q> {
         Self { query, answered: None }
     }
 
-    /// None: it was put to no state.
+    /// Returns the answer, or `None` if the query was never run.
     pub fn into_answered(self) -> Option<Answered<Q::Answer>> {
         self.answered
     }
@@ -139,7 +139,7 @@ impl<Q: Ask> Question for Asked<Q> {
     }
 }
 
-/// Nothing but epoch and revision, which are with every answer: what `X-Quorate-Position` says.
+/// Reads only the epoch and the revision, which come with every answer. They make up the `X-Quorate-Position` header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetPosition;
 
@@ -159,7 +159,7 @@ impl Ask for GetPosition {
     }
 }
 
-/// Where the state stands: what readers wait for and a leader's clock goes on from.
+/// The progress of the state. Readers wait for its revision, and a new leader continues from its clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Standing {
     pub epoch: Epoch,
@@ -168,7 +168,7 @@ pub struct Standing {
     pub elapsed_ms: u64,
     /// The cluster version (see [`crate::version`]).
     pub version: u32,
-    /// On the replicated clock: nothing expires before, and a tick is due then.
+    /// The time on the replicated clock at which the next tick is due. Nothing expires earlier.
     pub next_expiry_ms: Option<u64>,
 }
 

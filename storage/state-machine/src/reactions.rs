@@ -1,7 +1,7 @@
-//! Reactions: an emoji or a short word that people put to a message, and how many did.
+//! Reactions to messages: emojis or short words, with a count for each.
 //!
-//! Two rows: one for the message with the counts, so that a page of messages shows them without a look at who reacted, and
-//! one for each user. A user who is deleted leaves his reactions, as he does his messages.
+//! Each message has one row with the counts, so that a page can show them without reading who reacted, and one row for
+//! each user who reacted. A deleted user's reactions stay, like their messages.
 
 use bincode::{Decode, Encode};
 
@@ -19,25 +19,26 @@ use crate::version::PINS_REACTIONS;
 use crate::view::View;
 use crate::{blocks, names};
 
-/// Different ones of a message.
+/// The maximum number of different reactions to one message.
 pub const KEYS_MAX: usize = 100;
 pub const KEY_BYTES_MAX: usize = 64;
 
-/// Of a message: every key with how many have it, in the order in which they came.
+/// The reactions to a message: each key with its count, in the order of first use.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ReactionsRow {
     keys: Vec<(String, u64)>,
 }
 
-/// What one user has put to a message.
+/// One user's reactions to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ReactedRow {
-    /// His name when he first reacted: it stays when he is deleted.
+    /// The user's name at their first reaction. It is shown after the user is deleted.
     user: String,
     keys: Vec<String>,
 }
 
-/// Puts the caller's reaction to a message, or takes it away; what is so already stays. For whoever may send.
+/// Adds or removes the caller's reaction to a message. Does nothing if the reaction is already in that state. For
+/// anyone who may send to the room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct React {
     pub room: String,
@@ -46,12 +47,12 @@ pub struct React {
     pub there: bool,
 }
 
-/// What a reaction may be.
+/// Validates the key of a reaction.
 pub fn check_key(key: &str) -> Result<(), Rejection> {
     names::check_length("the reaction", key, KEY_BYTES_MAX)
 }
 
-/// Keyboards write the same emoji with and without the character that asks for a picture.
+/// Compares two keys, ignoring the emoji variation selector (U+FE0F), which only some keyboards add.
 fn is_same(one: &str, other: &str) -> bool {
     const AS_PICTURE: char = '\u{fe0f}';
     let seen = |key: &str| key.chars().filter(|c| *c != AS_PICTURE).collect::<Vec<_>>();
@@ -141,7 +142,7 @@ impl Rules for React {
     }
 }
 
-/// Who has reacted to a message, and how. For whoever may read it.
+/// Lists the users who reacted to a message, with their reactions. For anyone who may read the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListReactions {
     pub room: String,
@@ -152,18 +153,18 @@ pub struct ListReactions {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reactions {
-    /// All of the message.
+    /// All reactions to the message, regardless of the page.
     pub reactions: Vec<Reaction>,
-    /// In the order in which their accounts were made.
+    /// One page of the users, ordered by user id.
     pub users: Listed<Reactor, UserId>,
 }
 
-/// A key of a message as a reader sees it.
+/// One reaction to a message, as a reader sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reaction {
     pub key: String,
     pub count: u64,
-    /// The reader is among them.
+    /// Whether the reader has added this reaction.
     pub mine: bool,
 }
 
@@ -196,7 +197,7 @@ impl Ask for ListReactions {
         let reactor = |key: &[u8], value: &[u8]| {
             let at::Reacted { user: id, .. } = Place::decode(key)?;
             let ReactedRow { user, keys } = ReactedRow::from_bytes(value)?;
-            // He may have another name by now, or be gone.
+            // Use the current name, or the stored one if the user was deleted.
             let user = read.row(at::User { user: id })?.map_or(user, |row| row.name);
             Ok(Some((id, Reactor { user, keys })))
         };
@@ -210,7 +211,7 @@ impl Ask for ListReactions {
     }
 }
 
-/// The reactions to a message of a page.
+/// Returns the reactions to a message on a page.
 pub fn on_page(page: &StoredPage<'_>, seq: Seq) -> Result<Vec<Reaction>, Fatal> {
     let read = Reader {
         view: page.view,
@@ -242,7 +243,7 @@ mod tests {
         assert!(!is_same("👍", "👍🏽") && !is_same("tea", "Tea"));
     }
 
-    /// Stored bytes stay as they are.
+    /// The stored encoding must never change.
     #[test]
     fn golden() {
         let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();

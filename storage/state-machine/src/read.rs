@@ -1,4 +1,4 @@
-//! Typed reads of rows, for apply and query alike.
+//! Typed reads of rows, used by both apply and query.
 
 use std::cell::Cell;
 
@@ -16,37 +16,37 @@ use crate::version::VERSION_FIRST;
 use crate::view::View;
 use crate::{bans, names};
 
-/// The rows of one space.
+/// Reads the rows of one space.
 pub(crate) struct Reader<'a, V: View + ?Sized> {
     pub(crate) view: &'a V,
     pub(crate) space: SpaceId,
 }
 
-/// The caller, resolved: a user that exists, or root.
+/// The authenticated caller: an existing user, or root.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Who {
     pub(crate) id: UserId,
     pub(crate) name: String,
-    /// The session that he asks with, if he signed in.
+    /// The session of the request, if the caller used a session token.
     pub(crate) session: Option<(TokenHash, Revision)>,
     pub(crate) role: UserRole,
-    /// When he asks, on the replicated clock.
+    /// The time of the request, on the replicated clock.
     pub(crate) now_ms: u64,
-    /// He was let into a room only because he is an admin: for the audit.
+    /// Set if the caller got access to a room only by being an admin. The audit records this.
     pub(crate) was_admin: Cell<bool>,
 }
 
-/// A user, found by one of his names.
+/// A user, found by a current or former name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Named {
     pub(crate) id: UserId,
-    /// What he is called now: rooms list their members by it.
+    /// The user's current name, under which rooms list their members.
     pub(crate) name: String,
     pub(crate) role: UserRole,
 }
 
 impl Who {
-    /// Somebody who asks without a session.
+    /// Creates a caller without a session.
     pub(crate) fn new(id: UserId, name: String) -> Self {
         Self {
             id,
@@ -58,17 +58,18 @@ impl Who {
         }
     }
 
-    /// The administrator himself, or a node. What only nodes propose is not for admins.
+    /// Returns whether the caller is root: the administrator, or a node. Admins may not send the commands that only
+    /// nodes propose.
     pub(crate) fn is_root(&self) -> bool {
         self.id == UserId::ROOT
     }
 
-    /// May do what people ask root for.
+    /// Returns whether the caller is root or an admin.
     pub(crate) fn is_admin(&self) -> bool {
         self.is_root() || self.role == UserRole::Admin
     }
 
-    /// Root, admins and services.
+    /// Returns whether the caller is root, an admin or a service.
     pub(crate) fn may_use_bus(&self) -> bool {
         self.is_admin() || self.role == UserRole::Service
     }
@@ -91,7 +92,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(row)
     }
 
-    /// A row that another row points at.
+    /// Reads a row that must exist because another row refers to it. A missing row means that the state is corrupt.
     pub(crate) fn must<'k, K: Place<'k>>(&self, key: K) -> Result<K::Row, Fatal> {
         self.row(key)?
             .ok_or_else(|| Fatal::Corrupt(format!("{key:?} is missing")))
@@ -101,13 +102,13 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(self.row(at::System {})?.unwrap_or_default())
     }
 
-    /// The cluster version (see [`crate::version`]).
+    /// Returns the cluster version (see [`crate::version`]).
     pub(crate) fn version(&self) -> Result<u32, Fatal> {
         let row: Option<VersionRow> = self.row(at::Version {})?;
         Ok(row.map_or(VERSION_FIRST, |row| row.version))
     }
 
-    /// Whoever has the name, or had it before he took another.
+    /// Finds a user by their current name or a former one.
     pub(crate) fn user_named(&self, name: &str) -> Result<Option<Named>, Fatal> {
         let Some(row) = self.row(at::UserName { name })? else {
             return Ok(None);
@@ -137,13 +138,13 @@ impl<V: View + ?Sized> Reader<'_, V> {
         self.must(at::RoomTail { room })
     }
 
-    /// The user's membership. A row that an earlier user of the same name left is none.
+    /// Returns the user's membership. Ignores a row left behind by an earlier user with the same name.
     pub(crate) fn member(&self, room: RoomId, user: UserId, name: &str) -> Result<Option<MemberRow>, Fatal> {
         let row: Option<MemberRow> = self.row(at::Member { room, user: name })?;
         Ok(row.filter(|row| row.user == user))
     }
 
-    /// Who asks, at a time of the replicated clock; an unknown user is refused as unauthenticated.
+    /// Authenticates the caller at a time of the replicated clock. An unknown user is refused as unauthenticated.
     pub(crate) fn who(&self, caller: &Caller, now_ms: u64) -> Result<Who, Stop> {
         match caller {
             Caller::Root => Ok(Who {
@@ -162,13 +163,13 @@ impl<V: View + ?Sized> Reader<'_, V> {
         }
     }
 
-    /// Whose session the token is.
+    /// Authenticates a caller by session token.
     fn signed_in(&self, token: TokenHash, now_ms: u64) -> Result<Who, Stop> {
         let row: Option<SessionRow> = self.row(at::Session { token })?;
         let Some(session) = row.filter(|session| session.expires_ms > now_ms) else {
             return Err(Refusal::NoSession.into());
         };
-        // A session goes with its user.
+        // The user exists, because deleting a user ends their sessions.
         let user = self.user(session.user)?;
         Ok(Who {
             id: session.user,
@@ -180,15 +181,15 @@ impl<V: View + ?Sized> Reader<'_, V> {
         })
     }
 
-    /// The message that a path names, in the room that it names.
+    /// Returns the message that a request names, or refuses with 404.
     pub(crate) fn message_in_path(&self, room: &RoomNameRow, name: &str, seq: Seq) -> Result<MessageRow, Stop> {
         let row = self.row(at::Message { room: room.room, seq })?;
         let room = || name.to_owned();
         Ok(row.ok_or_else(|| Refusal::NoMessage { room: room(), seq })?)
     }
 
-    /// The message that had this seq at `rev`, as it is now; none if it is gone. A later room of the name is
-    /// another room, and its messages are others.
+    /// Returns the current form of the message that had this seq at `rev`, or `None` if it is gone. A room that was
+    /// created later under the same name does not match.
     pub(crate) fn message_named(&self, room_name: &str, seq: Seq, rev: Revision) -> Result<Option<Message>, Fatal> {
         let found = self.room_named(room_name)?.filter(|room| room.created_rev <= rev);
         let Some(found) = found else {
@@ -198,7 +199,7 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(row.map(|row| row.entity(room_name.to_owned(), seq)))
     }
 
-    /// Who waits for the lock, first come first, at most `limit` of them.
+    /// Returns up to `limit` waiters of the lock, oldest first.
     pub(crate) fn waiters(
         &self,
         lock: LockId,
@@ -221,21 +222,22 @@ impl<V: View + ?Sized> Reader<'_, V> {
         decoded.collect()
     }
 
-    /// The user that a path names.
+    /// Returns the user that a request names, or refuses with 404.
     pub(crate) fn user_in_path(&self, name: &str) -> Result<Named, Stop> {
         Ok(self
             .user_named(name)?
             .ok_or_else(|| Refusal::NoUser { user: name.to_owned() })?)
     }
 
-    /// The room that a path names.
+    /// Returns the room that a request names, or refuses with 404.
     pub(crate) fn room_in_path(&self, name: &str) -> Result<RoomNameRow, Stop> {
         Ok(self
             .room_named(name)?
             .ok_or_else(|| Refusal::NoRoom { room: name.to_owned() })?)
     }
 
-    /// The caller's role in the room: none for a stranger, and owner for root and admins, who pass every check.
+    /// Returns the caller's role in the room, or `None` for a non-member. Root and admins count as owners, so they pass
+    /// every check.
     pub(crate) fn role(&self, who: &Who, room: RoomId) -> Result<Option<Role>, Fatal> {
         if who.is_admin() {
             return Ok(Some(Role::Owner));
@@ -243,7 +245,8 @@ impl<V: View + ?Sized> Reader<'_, V> {
         Ok(self.member(room, who.id, &who.name)?.map(|member| member.role))
     }
 
-    /// Refuses who may neither read the room nor write to it: strangers, unless the room is public.
+    /// Refuses a caller who may not read the room or write to it: a banned user, or a non-member unless the room is
+    /// public.
     pub(crate) fn check_inside(&self, who: &Who, name: &str, room: &RoomNameRow) -> Result<(), Stop> {
         bans::check(self, who, name, room)?;
         if room.kind == RoomKind::Public {
@@ -269,7 +272,7 @@ mod tests {
     use crate::memory::Memory;
     use crate::view::Change;
 
-    /// Whatever a deleted user may have left in a room, who takes his name is not a member.
+    /// A new user who takes a deleted user's name does not inherit a leftover membership row.
     #[test]
     fn a_membership_belongs_to_an_id() {
         let (room, space) = (RoomId(1), SpaceId::MAIN);

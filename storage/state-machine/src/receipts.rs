@@ -1,7 +1,8 @@
-//! How far people have read, and how much they have not.
+//! Read receipts and unread counts.
 //!
-//! Each message has a running count of those that count as unread, so what somebody has not read is the difference of two
-//! counts, however many rooms and messages there are. How far somebody has read is in his membership, and ends with it.
+//! Each message stores a running count of the room's messages that count as unread. So a user's unread count is the
+//! difference of two numbers, however many messages there are. The read receipt is part of the membership row and is
+//! deleted with it.
 
 use bincode::{Decode, Encode};
 
@@ -21,22 +22,22 @@ use crate::version::RECEIPTS;
 use crate::view::View;
 use crate::{bans, mentions, names};
 
-/// Rooms with more members tell nobody how far the others have read, but whoever asks.
+/// In rooms with more members than this, receipts are not sent to the other members' feeds. They can still be queried.
 pub const TOLD_MEMBERS_MAX: u64 = 100;
 
-/// Where a member stands in a room.
+/// A member's receipts and unread count in a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Reading {
     pub delivered: Seq,
     pub read: Seq,
-    /// How many messages behind it count as unread.
+    /// The number of messages after `read` that count as unread.
     pub unread: u64,
 }
 
 impl Reading {
     pub(crate) fn of(tail: &RoomTailRow, member: &MemberRow) -> Self {
         let read = match member.joined.0 {
-            // He came before there were counts: all that was there then counts as read.
+            // The member joined before unread counts existed. All messages from before the counts began count as read.
             Revision(0) => {
                 let old = tail.uncounted.0.unwrap_or(tail.last_seq);
                 member.read.0.max(member.joined_seq).max(old)
@@ -53,7 +54,7 @@ impl Reading {
             Some(speaker) => (speaker.seq, speaker.count),
             None => (read, member.read_count.0),
         };
-        // What is not kept any more needs no reading.
+        // Messages that retention has removed count as read.
         let read = read.max(Seq(tail.first_seq.0.saturating_sub(1)));
         Self {
             delivered: member.delivered.0.max(read),
@@ -63,16 +64,16 @@ impl Reading {
     }
 }
 
-/// What is unread for a member.
+/// A member's unread counts in a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unread {
     pub read: Seq,
     pub unread: u64,
-    /// How many messages behind `read` mention him: counted up to [`mentions::MENTIONS_COUNTED_MAX`].
+    /// The number of messages after `read` that mention the member, counted up to [`mentions::MENTIONS_COUNTED_MAX`].
     pub mentions: u64,
-    /// Up to here they are counted.
+    /// The last message that the counts include.
     pub last_seq: Seq,
-    /// He wants no notifications.
+    /// Whether the member has muted the room.
     pub muted: bool,
 }
 
@@ -96,7 +97,7 @@ pub(crate) fn unread<V: View + ?Sized>(
     })
 }
 
-/// Whoever says something that counts has read what is before it. `tail` has the message already.
+/// Marks the room as read for the sender of a message that counts as unread. `tail` must already include the message.
 pub(crate) fn read_by_sender<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,
@@ -117,7 +118,7 @@ pub(crate) fn read_by_sender<V: View>(
         return Ok(());
     };
     let read = context.read();
-    // He may be gone, and root is in no room.
+    // The user may have been deleted, or may be root, which has no user row.
     let Some(name) = read.row(at::User { user })?.map(|user| user.name) else {
         return Ok(());
     };
@@ -134,11 +135,11 @@ pub(crate) fn read_by_sender<V: View>(
     Ok(())
 }
 
-/// How far the caller has read rooms, and how far his devices have them. Never back: what he is ahead of stays.
+/// Advances the caller's read and delivery receipts in several rooms. A receipt never moves backwards.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutReceipts {
     pub rooms: Vec<Receipt>,
-    /// Rooms that he is not in are left out. Else they are refused.
+    /// If true, rooms that the caller is not in are skipped. If false, they cause a refusal.
     pub where_possible: bool,
 }
 
@@ -168,17 +169,17 @@ impl Rules for PutReceipts {
     }
 }
 
-/// What is wrong with them in themselves.
+/// Validates the receipts without reading the state.
 pub fn check(rooms: &[Receipt]) -> Result<(), Rejection> {
     if rooms.len() > ROOMS_READ_MAX {
-        let detail = format!("at most {ROOMS_READ_MAX} rooms at once");
+        let detail = format!("a request may have receipts for at most {ROOMS_READ_MAX} rooms");
         return Err(Rejection::new(Code::TooLarge, detail));
     }
     rooms.iter().try_for_each(|receipt| {
         if receipt.read.is_none() && receipt.delivered.is_none() {
             return Err(Rejection::new(
                 Code::BadRequest,
-                "a receipt has read or delivered, or both",
+                "a receipt must set read, delivered or both",
             ));
         }
         names::check("room", &receipt.room)
@@ -232,7 +233,7 @@ fn put<V: View>(context: &mut Context<'_, V>, receipt: Receipt, where_possible: 
     Ok(())
 }
 
-/// How many messages up to this one count.
+/// Returns how many messages up to and including `seq` count towards unread counts.
 fn count_at<V: View>(context: &Context<'_, V>, room: RoomId, tail: &RoomTailRow, seq: Seq) -> Result<u64, Stop> {
     if seq == tail.last_seq {
         return Ok(tail.count.0);
@@ -260,7 +261,7 @@ impl MemberReading {
     }
 }
 
-/// How far everybody in a room has read, by name. For whoever may read it.
+/// Lists the receipts of a room's members, ordered by name. For anyone who may read the room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListReceipts {
     pub room: String,
@@ -299,7 +300,8 @@ impl Ask for ListReceipts {
     }
 }
 
-/// Who of a room, but for its sender, has got a message, and who has read it. For whoever may read it.
+/// Counts the members who have received a message, and those who have read it, without its sender. For anyone who may
+/// read the message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetStatus {
     pub room: String,
@@ -308,7 +310,7 @@ pub struct GetStatus {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MessageStatus {
-    /// How many others there are.
+    /// The number of members other than the sender.
     pub members: u64,
     pub delivered: u64,
     pub read: u64,
@@ -351,17 +353,17 @@ impl Ask for GetStatus {
     }
 }
 
-/// All that is unread for the caller, in all his rooms together: the number on an icon.
+/// Sums the caller's unread counts over all of their rooms, for example for the badge on an app icon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetUnread;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct AllUnread {
-    /// Rooms that he has not muted in which something is unread.
+    /// The number of unmuted rooms with unread messages.
     pub rooms: u64,
-    /// In those.
+    /// The number of unread messages in unmuted rooms.
     pub unread: u64,
-    /// In all rooms.
+    /// The number of unread mentions in all rooms, including muted ones.
     pub mentions: u64,
 }
 
@@ -400,7 +402,7 @@ impl Ask for GetUnread {
     }
 }
 
-/// None: the room is gone, or he is.
+/// Returns the caller's membership and unread counts. `None` if the room was deleted or the caller is not a member.
 fn unread_of<V: View + ?Sized>(
     read: &Reader<'_, V>,
     who: &Who,

@@ -1,7 +1,9 @@
-//! Records: JSON values under a collection and a key, for the services around a chat.
+//! Records: JSON values stored under a collection and a key, for the services that work with the chat.
 //!
-//! - Every put takes a revision, also one of the same value. So of two puts with the same `If-Match` only one succeeds.
-//! - A record whose ttl is over does not exist, swept or not. The sweep tells the followers of the journal.
+//! - Every put takes a revision, even if the value is unchanged. So of two puts with the same `If-Match` only one
+//!   succeeds.
+//! - An expired record counts as absent even before a sweep removes it. Readers of the journal learn of the expiry at
+//!   the sweep.
 
 use bincode::{Decode, Encode};
 
@@ -20,11 +22,11 @@ use crate::view::View;
 use crate::{fields, names, user_data};
 
 pub const KEY_BYTES_MAX: usize = 256;
-/// As long as a message's text.
+/// The same limit as for a message's text.
 pub const VALUE_BYTES_MAX: usize = user_data::VALUE_BYTES_MAX;
 /// A page ends with the record that brings its values above this. Parsed JSON takes many times the memory of its text.
 const PAGE_BYTES_MAX: usize = 4 << 20;
-/// A page reads its records in steps of this many, so that it reads few beyond its end.
+/// A page reads this many records at a time, so that it reads few beyond its byte limit.
 const READ_AT_ONCE: u32 = 32;
 pub const TTL_MS_MIN: u64 = 100;
 /// A year.
@@ -47,7 +49,7 @@ pub struct RecordRow {
     value: String,
 }
 
-/// Names the record that a place in the queue of expiry means. A restore builds the queue again from these rows.
+/// Maps an entry of the expiry queue to its record. A restore rebuilds the queue from these rows.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RecordTimerRow {
     name: String,
@@ -55,7 +57,7 @@ pub struct RecordTimerRow {
 }
 
 impl RecordRow {
-    /// None: its time is over.
+    /// Converts the row to a record. `None` if it has expired.
     fn shown(self, collection: &str, key: &str, now_ms: u64) -> Option<Record> {
         let lives = self.ttl.is_none_or(|ttl| !ttl.is_over(now_ms));
         lives.then(|| Record {
@@ -68,24 +70,24 @@ impl RecordRow {
     }
 }
 
-/// A collection is a name, and a key is 1 to 256 bytes of any text.
+/// Checks that the collection is a valid name and that the key is 1 to 256 bytes of any text.
 pub fn check_path(collection: &str, key: &str) -> Result<(), Rejection> {
     names::check("collection", collection)?;
     if key.is_empty() || key.len() > KEY_BYTES_MAX {
-        let detail = format!("key has 1 to {KEY_BYTES_MAX} bytes, this one has {}", key.len());
+        let detail = format!("key must have 1 to {KEY_BYTES_MAX} bytes, but has {}", key.len());
         return Err(Rejection::new(Code::BadRequest, detail));
     }
     Ok(())
 }
 
-/// Makes a record or replaces it, with its ttl.
+/// Creates or replaces a record, including its ttl.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutRecord {
     pub collection: String,
     pub key: String,
     /// Any JSON as text.
     pub value: String,
-    /// None: it stays.
+    /// `None` if the record never expires.
     pub ttl_ms: Option<u64>,
 }
 
@@ -101,7 +103,7 @@ impl Rules for PutRecord {
         if let Some(ttl_ms) = self.ttl_ms {
             fields::range("ttl_ms", ttl_ms, TTL_MS_MIN, TTL_MS_MAX)?;
         }
-        // To a user's data null means none. To a record it is a value like any other.
+        // `user_data::canonical` refuses null, but a record may hold null like any other value.
         self.value = match self.value.trim_ascii() {
             "null" => "null".to_owned(),
             value => user_data::canonical(value)?,
@@ -209,19 +211,19 @@ impl Ask for GetRecord {
     }
 
     fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<Record, Stop> {
-        // Before 404: others must not learn which keys there are.
+        // Check access before the lookup, so that a 404 does not reveal which keys exist.
         who.check_bus()?;
         in_path(read, &self.collection, &self.key, system.elapsed_ms)
     }
 }
 
-/// By key.
+/// Lists the records of a collection, ordered by key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListRecords {
     pub collection: String,
-    /// Of the keys; empty for all.
+    /// The prefix that keys must have. Empty for all keys.
     pub prefix: String,
-    /// A key.
+    /// The key after which the page begins.
     pub after: Option<String>,
     pub limit: u32,
 }
@@ -236,7 +238,7 @@ impl Ask for ListRecords {
     fn check(&self) -> Result<(), Rejection> {
         names::check("collection", &self.collection)?;
         if self.prefix.len() > KEY_BYTES_MAX {
-            let detail = format!("prefix has at most {KEY_BYTES_MAX} bytes");
+            let detail = format!("prefix may have at most {KEY_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         check_limit(self.limit)
@@ -273,7 +275,7 @@ impl Ask for ListRecords {
     }
 }
 
-/// The record, unless its time is over at `now_ms`.
+/// Returns the record, unless it has expired at `now_ms`.
 pub(crate) fn find<V: View + ?Sized>(
     read: &Reader<'_, V>,
     collection: &str,
@@ -285,7 +287,7 @@ pub(crate) fn find<V: View + ?Sized>(
     Ok(row.and_then(|row| row.shown(collection, key, now_ms)))
 }
 
-/// The time of the record that was put at this revision is over.
+/// Removes the expired record that was written at revision `rev`.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, rev: Revision) -> Result<(), Stop> {
     let RecordTimerRow { name, expires_ms } = context.read().must(at::RecordTimer { rev })?;
     let (collection, key) = parted(&name)?;

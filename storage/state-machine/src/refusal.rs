@@ -1,5 +1,7 @@
-//! What the state refuses, and why: a kind and its facts. This is what an idempotency record keeps (from cluster version 4
-//! on), so the words can change at any time. Below version 4 records keep words, those of [`format_1`].
+//! The reasons for which a command or a query is refused: a kind and its details.
+//!
+//! From cluster version 4 on, idempotency records store the kind and not the text, so the texts here can change at any
+//! time. Below version 4 they store the frozen texts of [`format_1`].
 
 mod format_1;
 
@@ -11,7 +13,8 @@ use crate::ids::{FencingToken, Position, Revision, Seq};
 use crate::rejection::{Code, Rejection};
 use crate::txn::operation_name;
 
-/// Tags are never reused, and the fields of a kind never change: a new kind goes to the end.
+/// A reason for a refusal. It is stored, so tags are never reused, the fields of a kind never change, and new kinds go
+/// at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Refusal {
     UnknownCaller {
@@ -31,7 +34,7 @@ pub enum Refusal {
     NotAMember {
         room: String,
     },
-    /// The caller is in the room, but his role there is too low.
+    /// The caller's role in the room does not allow the action.
     NotAllowed {
         rule: RoomRule,
         room: String,
@@ -49,7 +52,7 @@ pub enum Refusal {
         user: String,
         rooms_max: u64,
     },
-    /// Each patch was small enough, but not what came of them.
+    /// The patch was small enough, but the merged attributes are not.
     AttributesTooLarge {
         bytes: u64,
         bytes_max: u64,
@@ -135,7 +138,7 @@ pub enum Refusal {
     IfNoneMatch {
         found: Revision,
     },
-    /// The position was given by a store that was restored since, or by another one.
+    /// The position comes from another store, or from this one before it was restored.
     OtherEpoch {
         position: Position,
     },
@@ -144,7 +147,8 @@ pub enum Refusal {
         oldest: Position,
         position: Position,
     },
-    /// Some of the rooms, and how many more there are. From cluster version 4 on, where a user is deleted.
+    /// A user cannot be deleted while being the last owner of these rooms and of `more` others. Used from cluster
+    /// version 4 on.
     LastOwnerOf {
         user: String,
         rooms: Vec<String>,
@@ -183,9 +187,9 @@ pub enum Refusal {
         names_max: u64,
     },
     WrongPasswordToken,
-    /// He is in no room.
+    /// Root is in no room, so it has no feed.
     NoFeedOfRoot,
-    /// What happened after it is not kept any more.
+    /// The journal does not reach back to this position.
     PositionGone {
         position: Position,
     },
@@ -196,9 +200,9 @@ pub enum Refusal {
     UnknownThread {
         seq: Seq,
     },
-    /// An answer in a thread is not for everybody.
+    /// A reply in a thread may not mention the whole room.
     ThreadCallsRoom,
-    /// An answer has no thread of its own.
+    /// A reply in a thread cannot start another thread.
     ThreadInThread {
         thread: Seq,
     },
@@ -206,17 +210,17 @@ pub enum Refusal {
         room: String,
         seq: Seq,
     },
-    /// Nobody can have read it.
+    /// A receipt names a message that has not been sent yet.
     NoMessageYet {
         seq: Seq,
         last: Seq,
     },
-    /// The caller may not come into the room.
+    /// The caller is banned from the room.
     Banned {
         room: String,
         reason: Option<String>,
     },
-    /// Somebody else may not.
+    /// The user that the command names is banned from the room.
     IsBanned {
         user: String,
         room: String,
@@ -232,7 +236,7 @@ pub enum Refusal {
     TooManyInvitations {
         invitations_max: u64,
     },
-    /// He wants nothing of the caller.
+    /// This user has blocked the caller.
     Blocked {
         user: String,
     },
@@ -249,14 +253,14 @@ pub enum Refusal {
         report: Revision,
     },
     BanIsOver,
-    /// The server gives such names.
+    /// Names of this form are reserved for the direct rooms that the server creates.
     ReservedName {
         name: String,
     },
-    /// Nobody here has it.
+    /// No user is linked to the identity.
     UnknownIdentity,
     IdentityTaken,
-    /// The session is another user's.
+    /// The identity is not linked to the session's user.
     OtherIdentity,
     NoIdentity {
         user: String,
@@ -264,9 +268,10 @@ pub enum Refusal {
     TooManyIdentities {
         identities_max: u64,
     },
-    /// An idempotency key comes with another request. Never remembered.
+    /// The idempotency key was already used for a different request. This refusal is never stored.
     KeyUsed,
-    /// What was changed under an idempotency key is not there any more. Never remembered.
+    /// A retry cannot be answered, because the entity that the first attempt changed is gone. This refusal is never
+    /// stored.
     GoneSince {
         what: Gone,
         rev: Revision,
@@ -277,7 +282,7 @@ pub enum Refusal {
     FileOfOthers {
         file: FileId,
     },
-    /// A message or an avatar names a file that is not there, or not for the caller.
+    /// A message or an avatar refers to a file that does not exist, or that the caller may not use.
     UnknownFile {
         file: FileId,
     },
@@ -294,7 +299,7 @@ pub enum Refusal {
         quota_bytes: u64,
         files_max: u64,
     },
-    /// Its idempotency key expired on the way, or its id is taken.
+    /// The upload's idempotency key expired during the upload, or its file id is taken.
     UploadAgain,
     ClientIdOfOtherFiles {
         client_id: String,
@@ -306,7 +311,7 @@ pub enum Refusal {
     TooManyDevices {
         devices_max: u64,
     },
-    /// The mark of notifications is not where the claim begins.
+    /// The claim does not begin at the stored notification mark.
     NotClaimed,
     /// The caller may not use the bus.
     NoService,
@@ -355,7 +360,7 @@ pub enum Gone {
     Message,
 }
 
-/// What in a room takes a role.
+/// An action in a room that requires a certain role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum RoomRule {
     Change,
@@ -368,7 +373,7 @@ pub enum RoomRule {
     Settings,
 }
 
-/// What only root does, mostly in the name of a node.
+/// An action that only root may perform, mostly on behalf of a node. Some are also open to admins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum RootsOnly {
     CreateUser,
@@ -495,23 +500,25 @@ impl Refusal {
         }
     }
 
-    /// What callers read. New refusals have their words here; to reword an old one, give it an arm too.
+    /// Returns the text that callers see. It is never stored. Add an arm for a new refusal, or to reword an old one.
     fn text(&self) -> String {
         match self {
             Refusal::TooManyPins { room, pins_max } => {
                 format!("the room \"{room}\" has {pins_max} pinned messages: unpin one first")
             }
             Refusal::TooManyReactions { seq, keys_max } => {
-                format!("message {seq} has {keys_max} different reactions, and takes no other")
+                format!("message {seq} has reached the limit of {keys_max} different reactions")
             }
             Refusal::NoFile { file } => format!("there is no file {file}"),
-            Refusal::FileOfOthers { file } => format!("no message that you may read names the file {file}"),
+            Refusal::FileOfOthers { file } => {
+                format!("the file {file} is not attached to any message that you may read")
+            }
             Refusal::UnknownFile { file } => format!("there is no file {file} that you may read"),
             Refusal::FileInTooManyRooms { file, rooms_max } => {
-                format!("the file {file} is in {rooms_max} rooms: upload it again for more")
+                format!("the file {file} is already in {rooms_max} rooms: upload it again to use it in another")
             }
             Refusal::TooManyForwarded { files_max } => {
-                format!("a batch brings at most {files_max} files of other people into a room")
+                format!("a batch may forward at most {files_max} files of other users to a room")
             }
             Refusal::OverQuota {
                 bytes,
@@ -522,35 +529,27 @@ impl Refusal {
             Refusal::ClientIdOfOtherFiles { client_id, seq } => {
                 format!("client_id \"{client_id}\" belongs to message {seq}, which has other files")
             }
-            Refusal::UploadAgain => "the file was not stored: upload it again, with another key".to_owned(),
-            Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another one first"),
-            Refusal::OnlyRoot {
-                what: RootsOnly::CreateUser,
-            } => "only admins and root make users".to_owned(),
-            Refusal::OnlyRoot {
-                what: RootsOnly::SendForOthers,
-            } => "only admins and root send for others or at another time".to_owned(),
-            Refusal::OnlyTheUserHimself { user } => format!("only \"{user}\", admins and root change this user"),
+            Refusal::UploadAgain => "the file was not stored: upload it again with a new Idempotency-Key".to_owned(),
+            Refusal::LastAdmin { user } => format!("\"{user}\" is the last admin: make another user an admin first"),
+            Refusal::OnlyTheUserHimself { user } => format!("only \"{user}\", admins and root may do this"),
             Refusal::TooManyNames { user, names_max } => {
-                format!("\"{user}\" has had {names_max} other names: only one of those can be taken")
+                format!("\"{user}\" has reached the limit of {names_max} former names: choose one of those names")
             }
-            Refusal::NoFeedOfRoot => {
-                "root is in no room, and has no feed: ask with a user's token, or X-Quorate-User".to_owned()
-            }
+            Refusal::NoFeedOfRoot => "root has no rooms and no feed: use a user's token or X-Quorate-User".to_owned(),
             Refusal::PositionGone { position } => {
-                format!("what happened after the position {position} is not kept any more: begin with the overview")
+                format!("the position {position} has expired: load the overview and continue from its position")
             }
-            Refusal::WrongPasswordToken => "the token for a new password is wrong, used or too old".to_owned(),
-            Refusal::NoData { key } => format!("nothing is kept under \"{key}\""),
+            Refusal::WrongPasswordToken => "the password reset token is invalid, used or expired".to_owned(),
+            Refusal::NoData { key } => format!("there is no data under the key \"{key}\""),
             Refusal::TooMuchData { keys_max, bytes_max } => {
-                format!("a user keeps at most {keys_max} values of {bytes_max} bytes together")
+                format!("a user may store at most {keys_max} values and {bytes_max} bytes in total")
             }
             Refusal::MentionOfStranger { user, room } => {
                 format!("mentions: \"{user}\" is not in the room \"{room}\"")
             }
             Refusal::UnknownThread { seq } => format!("thread: the room has no message {seq}"),
             Refusal::ThreadInThread { thread } => {
-                format!("thread: that message is itself an answer, in the thread {thread}")
+                format!("thread: that message is itself a reply in the thread {thread}")
             }
             Refusal::Banned { room, reason } => {
                 let reason = reason.as_ref().map_or(String::new(), |reason| format!(": {reason}"));
@@ -562,33 +561,33 @@ impl Refusal {
             Refusal::NotBanned { user, room } => format!("\"{user}\" is not banned from the room \"{room}\""),
             Refusal::NotInvited { user, room } => format!("\"{user}\" is not invited to the room \"{room}\""),
             Refusal::TooManyInvitations { invitations_max } => {
-                format!("a room, and a user, has at most {invitations_max} open invitations")
+                format!("a room or a user may have at most {invitations_max} open invitations")
             }
             Refusal::Blocked { user } => format!("\"{user}\" has blocked you"),
-            Refusal::CannotBlock { user } => format!("\"{user}\" cannot be blocked by this caller"),
+            Refusal::CannotBlock { user } => {
+                format!("cannot block \"{user}\": users cannot block themselves, and root cannot block anybody")
+            }
             Refusal::NoDevice { device } => format!("there is no device \"{device}\""),
             Refusal::TooManyDevices { devices_max } => {
-                format!("a user has at most {devices_max} devices: remove one first")
+                format!("a user may have at most {devices_max} devices: remove one first")
             }
-            Refusal::NotClaimed => "these notifications are not the next ones to claim".to_owned(),
-            Refusal::BanIsOver => "until: that time is over".to_owned(),
-            Refusal::TooManyBlocked { users_max } => format!("a user blocks at most {users_max} others"),
+            Refusal::NotClaimed => "the claim does not cover the next unclaimed notifications".to_owned(),
+            Refusal::BanIsOver => "until: must be in the future".to_owned(),
+            Refusal::TooManyBlocked { users_max } => format!("a user may block at most {users_max} users"),
             Refusal::TooManyRedactions { redactions_max } => {
-                format!(
-                    "a room redacts the messages of at most {redactions_max} people at once: wait until one is done"
-                )
+                format!("the room already has {redactions_max} running bulk redactions: wait until one is done")
             }
             Refusal::NoReport { report } => format!("there is no report {report}"),
-            Refusal::ReservedName { name } => format!("the server itself gives names like \"{name}\""),
-            Refusal::ThreadCallsRoom => "mentions: an answer in a thread does not mention the whole room".to_owned(),
-            Refusal::NoThread { room, seq } => format!("nobody has answered message {seq} of \"{room}\" in a thread"),
+            Refusal::ReservedName { name } => format!("names like \"{name}\" are reserved for direct rooms"),
+            Refusal::ThreadCallsRoom => "mentions: a reply in a thread cannot mention the whole room".to_owned(),
+            Refusal::NoThread { room, seq } => format!("message {seq} of \"{room}\" has no thread"),
             Refusal::NoMessageYet { seq, last } => format!("there is no message {seq} yet: the last one is {last}"),
-            Refusal::UnknownIdentity => "the token is good, but nobody here has this identity".to_owned(),
+            Refusal::UnknownIdentity => "the token is valid, but no user is linked to its identity".to_owned(),
             Refusal::IdentityTaken => "another user has this identity".to_owned(),
-            Refusal::OtherIdentity => "the token is another user's than the session".to_owned(),
+            Refusal::OtherIdentity => "the token does not belong to the session's user".to_owned(),
             Refusal::NoIdentity { user } => format!("\"{user}\" has no such identity"),
             Refusal::TooManyIdentities { identities_max } => {
-                format!("a user has at most {identities_max} identities")
+                format!("a user may have at most {identities_max} identities")
             }
             Refusal::NoSuchSession { session } => format!("there is no session {session}"),
             Refusal::NoService => "only admins, root and users with the role \"service\" may do this".to_owned(),
@@ -601,7 +600,7 @@ impl Refusal {
             }
             Refusal::NoCandidate { election, id } => format!("the election \"{election}\" has no candidate \"{id}\""),
             Refusal::CandidateOfAnother { election, id } => {
-                format!("the candidate \"{id}\" of the election \"{election}\" is another user's")
+                format!("the candidate \"{id}\" of the election \"{election}\" belongs to another user")
             }
             Refusal::TooManyCandidates {
                 candidates_max,
@@ -618,13 +617,99 @@ impl Refusal {
                 format!("{}: {}", operation_name(*succeeded, *index as usize), refusal.text())
             }
             Refusal::Queue(refusal) => refusal.text(),
+            Refusal::NotAllowed { rule, room } => rule.text(room),
+            Refusal::OnlyRoot { what } => what.text().to_owned(),
+            Refusal::NoSession => "the token is invalid or has expired".to_owned(),
+            Refusal::NotAMember { room } => format!("you are not a member of the room \"{room}\""),
+            Refusal::AttributesTooLarge { bytes, bytes_max } => {
+                format!("the patched attributes would have {bytes} bytes, but the limit is {bytes_max}")
+            }
+            Refusal::TooManyEdits { room, seq, edits_max } => {
+                format!("message {seq} of \"{room}\" has reached the limit of {edits_max} edits")
+            }
+            Refusal::VersionNotRaised { version, to } => {
+                format!("cannot raise the cluster version to {to}: it is already {version}")
+            }
+            Refusal::TokenUsed => "the token already belongs to a session".to_owned(),
+            Refusal::TooManyWaiters { lock, waiters_max } => {
+                format!("the lock \"{lock}\" has reached the limit of {waiters_max} waiters")
+            }
+            Refusal::TooManyLocks { locks_max } => format!("the store has reached the limit of {locks_max} locks"),
+            Refusal::IfMatch { wanted, found } => match found {
+                Some(found) => format!("If-Match requires revision {wanted}, but the current revision is {found}"),
+                None => format!("If-Match requires revision {wanted}, but the resource does not exist"),
+            },
+            Refusal::IfMatchAny { found } => match found {
+                Some(found) => format!("no tag in If-Match matches the current revision, {found}"),
+                None => "If-Match requires the resource to exist, but it does not".to_owned(),
+            },
+            Refusal::IfNoneMatch { found } => {
+                format!("If-None-Match requires the resource not to exist, but it exists at revision {found}")
+            }
+            Refusal::OtherEpoch { position } => {
+                format!("the position {position} is from another store, or from before this one was restored")
+            }
+            Refusal::BeforeRoom { room, oldest, position } => {
+                format!("the position {position} is older than the room \"{room}\", which was created at {oldest}")
+            }
+            Refusal::LaterPosition { position } => format!("the position {position} is ahead of the latest change"),
             older => format_1::text(older),
         }
     }
 
-    /// What an idempotency record keeps below cluster version 4.
+    /// Returns the frozen form that an idempotency record stores below cluster version 4.
     pub(crate) fn in_format_1(&self) -> Rejection {
         Rejection::new(self.code(), format_1::text(self))
+    }
+}
+
+impl RoomRule {
+    fn text(self, room: &str) -> String {
+        match self {
+            RoomRule::Change => format!("only owners and moderators may change the room \"{room}\""),
+            RoomRule::Delete => format!("only owners may delete the room \"{room}\""),
+            RoomRule::Members => format!("your role does not allow this membership change in the room \"{room}\""),
+            RoomRule::Edit => format!("you may edit only your own messages in the room \"{room}\""),
+            RoomRule::Redact => {
+                format!("only the sender, owners and moderators may redact messages in the room \"{room}\"")
+            }
+            RoomRule::CallEverybody => {
+                format!("only owners and moderators may mention everybody in the room \"{room}\"")
+            }
+            RoomRule::Ban => {
+                format!("only owners and moderators may manage bans in the room \"{room}\", and they cannot be banned")
+            }
+            RoomRule::Settings => {
+                format!("only owners may change the join and retention settings of the room \"{room}\"")
+            }
+        }
+    }
+}
+
+impl RootsOnly {
+    fn text(self) -> &'static str {
+        match self {
+            RootsOnly::CreateUser => "only admins and root may create users",
+            RootsOnly::SendForOthers => "only admins and root may set the sender or the time of a message",
+            RootsOnly::RaiseVersion => "only root may raise the cluster version",
+            RootsOnly::SignIn => "only a node may sign users in",
+            RootsOnly::AbandonLock => "only a node may abandon a lock request",
+            RootsOnly::DropWaiters => "only root may drop the lock waiters of a node",
+            RootsOnly::Sweep => "only root may remove expired data",
+            RootsOnly::ReadCredentials => "only a node may verify credentials",
+            RootsOnly::TrimJournal => "only root may trim the journal",
+            RootsOnly::KeepPlace => "only root may follow the journal or store a cursor in it",
+            RootsOnly::GiveRoles => "only admins and root may assign roles",
+            RootsOnly::ListAllRooms => "only admins and root may list all rooms",
+            RootsOnly::OpenSession => "only admins and root may sign other users in",
+            RootsOnly::AllowPassword => "only admins and root may issue password reset tokens",
+            RootsOnly::TrimRoom => "only the leader may remove messages that exceed the retention limit",
+            RootsOnly::AdvanceRedactions => "only the leader may record the progress of a bulk redaction",
+            RootsOnly::SeeReports => "only admins and root may view or close reports",
+            RootsOnly::SayIdentity => "only admins and root may link an identity without a token that proves it",
+            RootsOnly::KeepAudit => "only a node may write to the audit",
+            RootsOnly::Notify => "only a node may send notifications",
+        }
     }
 }
 

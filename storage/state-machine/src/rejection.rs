@@ -1,30 +1,30 @@
-//! What apply and query can say instead of yes.
+//! The errors of apply and query: refusals and fatal errors.
 
 use bincode::{Decode, Encode};
 
 use crate::refusal::{Refusal, RootsOnly};
 
-/// A refusal is a value: it is decided by the log, the same on every replica, and changes nothing.
+/// A refusal as the caller receives it. The log determines it, so it is the same on every replica. It changes nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
 #[error("{detail}")]
 pub struct Rejection {
     pub code: Code,
-    /// For people: a full sentence fragment that names what was refused.
+    /// A human-readable description of what was refused.
     pub detail: String,
 }
 
-/// The part of a refusal that programs branch on. Tags are never reused.
+/// The part of a refusal that programs branch on. Stored variant tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub enum Code {
-    /// 401: the caller is not (or no longer) a user.
+    /// 401: the caller is an unknown user, or has an invalid token or password.
     Unauthenticated,
-    /// 422: the key was used with another request.
+    /// 422: the idempotency key was used with another request.
     IdempotencyMismatch,
     /// 404
     NotFound,
     /// 403
     Forbidden,
-    /// 403: the room is for members.
+    /// 403: the caller is not a member of the room.
     NotAMember,
     /// 403
     Banned,
@@ -38,15 +38,15 @@ pub enum Code {
     LockHeld,
     /// 409: for example, the last owner may not leave.
     Conflict,
-    /// 422: well-formed, but refers to what does not exist or does not fit.
+    /// 422: the request is well-formed, but refers to something that does not exist or does not fit.
     Invalid,
-    /// 400: wrong in itself; the API refuses these before they are proposed, apply refuses them again.
+    /// 400: the request is malformed. The API refuses it before proposing it, and apply checks it again.
     BadRequest,
     /// 413
     TooLarge,
-    /// 429: the table of idempotency keys is full.
+    /// 429: a capacity limit is reached, for example that of idempotency keys.
     RateLimited,
-    /// 410: a position of another epoch, or older than what is kept.
+    /// 410: the position is from another epoch, or older than the retained changes.
     PositionExpired,
 }
 
@@ -59,7 +59,7 @@ impl Rejection {
     }
 }
 
-/// The node cannot go on: its data is damaged or its disk fails. Never a caller's fault.
+/// An error that stops the node: its data is damaged or its disk is failing. A caller can never cause it.
 #[derive(Debug, thiserror::Error)]
 pub enum Fatal {
     #[error("corrupt state: {0}")]
@@ -74,8 +74,8 @@ impl From<crate::codec::DecodeError> for Fatal {
     }
 }
 
-/// Why a command or a query went no further: the two kinds of no, kept apart so that neither is
-/// taken for the other.
+/// The reason why a command or a query ended early. Refusals and fatal errors are separate variants, so that neither is
+/// mistaken for the other.
 #[derive(Debug)]
 pub enum Stop {
     Refused(Refusal),
@@ -100,7 +100,7 @@ impl From<Fatal> for Stop {
     }
 }
 
-/// A refusal as a value beside the success; only a fatal error remains an error.
+/// Moves a refusal into the inner result, so that `?` propagates only fatal errors.
 pub(crate) fn settle<T>(result: Result<T, Stop>) -> Result<Result<T, Refusal>, Fatal> {
     match result {
         Ok(value) => Ok(Ok(value)),

@@ -18,7 +18,7 @@ use crate::{fields, names};
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReportRow {
     room: RoomId,
-    /// It stays when the room is gone.
+    /// The room's name, stored so that the report can show it after the room is deleted.
     room_name: String,
     seq: Seq,
     by: String,
@@ -26,11 +26,11 @@ pub struct ReportRow {
     at_ms: u64,
 }
 
-/// Somebody has reported the message: once is enough.
+/// Records that a user has reported a message, so that their further reports of it are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ReportedRow {}
 
-/// For whoever may read the message.
+/// Reports a message to the admins. For anyone who may read the message.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReportMessage {
     pub room: String,
@@ -81,7 +81,7 @@ impl Rules for ReportMessage {
     }
 }
 
-/// It is dealt with. For admins.
+/// Deletes a report that has been handled. Admins only.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CloseReport {
     pub report: Revision,
@@ -113,7 +113,7 @@ impl Rules for CloseReport {
     }
 }
 
-/// What is not dealt with yet, oldest first. For admins.
+/// Lists the open reports, oldest first. Admins only.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListReports {
     pub after: Option<Revision>,
@@ -128,7 +128,7 @@ pub struct Report {
     pub by: String,
     pub reason: String,
     pub at_ms: u64,
-    /// None: it is gone.
+    /// `None` if the message no longer exists.
     pub message: Option<Message>,
 }
 

@@ -1,7 +1,8 @@
-//! Retention: rooms that forget their oldest messages.
+//! Retention: removes the oldest messages of rooms that have an age or count limit.
 //!
-//! The leader looks which rooms have too much, and proposes [`TrimRoom`]; what goes is decided when that is applied. Age runs
-//! on the replicated clock, from the change that brought a message: a row for each hour says which changes are older.
+//! The leader finds the rooms that exceed their limit and proposes [`TrimRoom`]. Apply decides which messages to
+//! remove. A message's age is measured on the replicated clock, from the change that created it. One row per hour maps
+//! times to revisions.
 
 use std::collections::BTreeSet;
 
@@ -29,22 +30,23 @@ use crate::view::View;
 const HOUR_MS: u64 = 3_600_000;
 /// A hundred years.
 const AGE_MS_MAX: u64 = 100 * 366 * 24 * HOUR_MS;
-/// Messages that one command removes.
+/// The maximum number of messages that one command removes.
 const TRIMMED_MAX: u64 = 1000;
-/// Events about them that it looks at. More stay, and are told no more.
+/// The maximum number of feed events that one command checks for removal. Further events about removed messages stay
+/// stored, but are not delivered.
 const EVENTS_FORGOTTEN_MAX: usize = 10_000;
 
-/// A room that does not keep all: for whoever looks which have too much.
+/// Marks a room that has a retention limit, so that the leader need not check all rooms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ForgetfulRow {}
 
-/// The first change of an hour of the replicated clock came behind this one.
+/// The last revision before the first change in an hour of the replicated clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct HourRow {
     after: Revision,
 }
 
-/// What of a room's retention is to be otherwise.
+/// A change to a room's retention settings.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct RetentionPatch {
     pub age_ms: Patch<u64>,
@@ -52,7 +54,7 @@ pub struct RetentionPatch {
 }
 
 impl RetentionPatch {
-    /// None: the room keeps all.
+    /// Applies the patch to `before`. Returns `None` if no limit remains.
     pub(crate) fn of(self, before: Option<Retention>) -> Option<Retention> {
         let mut retention = before.unwrap_or_default();
         patch(&mut retention.age_ms, self.age_ms);
@@ -64,16 +66,16 @@ impl RetentionPatch {
 pub fn check(retention: &RetentionPatch) -> Result<(), Rejection> {
     let bad = |detail: String| Err(Rejection::new(Code::BadRequest, detail));
     match (&retention.age_ms, &retention.messages) {
-        (Patch::Keep, Patch::Keep) => bad("retention has age_ms or messages, or both; null keeps all".to_owned()),
-        (Patch::Set(age), _) if !(HOUR_MS..=AGE_MS_MAX).contains(age) => {
-            bad(format!("retention: age_ms is {HOUR_MS} (an hour) to {AGE_MS_MAX}"))
-        }
-        (_, Patch::Set(0)) => bad("retention: messages is at least 1".to_owned()),
+        (Patch::Keep, Patch::Keep) => bad("retention must set age_ms, messages or both; null removes it".to_owned()),
+        (Patch::Set(age), _) if !(HOUR_MS..=AGE_MS_MAX).contains(age) => bad(format!(
+            "retention: age_ms must be between {HOUR_MS} (an hour) and {AGE_MS_MAX}"
+        )),
+        (_, Patch::Set(0)) => bad("retention: messages must be at least 1".to_owned()),
         _ => Ok(()),
     }
 }
 
-/// The room keeps so much from now on.
+/// Adds the room to the index of rooms with a retention limit, or removes it.
 pub(crate) fn note<V: View>(context: &mut Context<'_, V>, room: RoomId, retention: Option<Retention>) {
     match retention {
         Some(_) => context.put(at::Forgetful { room }, &ForgetfulRow {}),
@@ -81,7 +83,7 @@ pub(crate) fn note<V: View>(context: &mut Context<'_, V>, room: RoomId, retentio
     }
 }
 
-/// Writes down that an hour has begun, before the first change in it. `was_ms` is the clock of the change before.
+/// Writes an `HourRow` if this change is the first in its hour. `was_ms` is the time of the previous change.
 pub(crate) fn note_hour<V: View>(
     state: &mut crate::view::Overlay<V>,
     space: SpaceId,
@@ -95,7 +97,8 @@ pub(crate) fn note_hour<V: View>(
     }
 }
 
-/// The last change before the hour of this time. 0, if that is not known: hours are written down since some time only.
+/// Returns the last revision before the hour that contains `time_ms`. Returns 0 if that hour is earlier than the first
+/// recorded one.
 fn older_than<V: View + ?Sized>(read: &Reader<'_, V>, time_ms: u64) -> Result<Revision, Fatal> {
     let (hour, place) = (time_ms / HOUR_MS, |hour| at::Hour { hour }.encode(read.space));
     if read.view.scan(&place(0), &place(hour + 1), false, 1)?.is_empty() {
@@ -103,12 +106,12 @@ fn older_than<V: View + ?Sized>(read: &Reader<'_, V>, time_ms: u64) -> Result<Re
     }
     match read.view.scan(&place(hour), &place(u64::MAX), false, 1)?.pop() {
         Some((_, value)) => Ok(HourRow::from_bytes(&value)?.after),
-        // Nothing has changed since.
+        // Nothing has changed since that hour began, so every revision is older.
         None => Ok(Revision(u64::MAX)),
     }
 }
 
-/// The first message that the room keeps.
+/// Returns the seq of the first message that the retention settings keep.
 fn first_kept<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -119,7 +122,7 @@ fn first_kept<V: View + ?Sized>(
     let mut first = tail.first_seq;
     if let Some(messages) = retention.messages {
         let overdue = Seq((tail.last_seq.0 + 1).saturating_sub(messages));
-        // So that a busy room is not trimmed all the time.
+        // Allow some excess, so that a busy room is not trimmed after every message.
         let spare = (messages / 10).min(TRIMMED_MAX);
         if overdue.0 > first.0 + spare {
             first = overdue;
@@ -134,7 +137,8 @@ fn first_kept<V: View + ?Sized>(
     with_batch(read, room, tail, first)
 }
 
-/// The first message that came with this one: positions count from there, so batches go whole.
+/// Returns the first seq of the batch that contains `seq`. Batches are only removed whole, because positions count from
+/// the start of a batch.
 fn with_batch<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -147,8 +151,8 @@ fn with_batch<V: View + ?Sized>(
     }
 }
 
-/// Of the forgetful rooms behind this one, at most `limit`: which have too much; and the last that was looked at, if there are
-/// more.
+/// Checks up to `limit` rooms with a retention limit, starting after the room `after`. Returns those that need
+/// trimming, and the last room checked if more may follow.
 pub fn overdue<V: View + ?Sized>(
     view: &V,
     space: SpaceId,
@@ -178,7 +182,7 @@ pub fn overdue<V: View + ?Sized>(
     Ok((found, last.filter(|_| rows.len() == limit)))
 }
 
-/// Removes what a room does not keep, or a part of it. For root: the leader.
+/// Removes a bounded number of the messages that exceed a room's retention limit. Root only: the leader proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct TrimRoom {
     pub room: RoomId,
@@ -211,7 +215,7 @@ impl Rules for TrimRoom {
         if end <= first {
             return Ok(nothing);
         }
-        // The longest batch is no longer.
+        // This makes progress, because no batch is longer than `TRIMMED_MAX`.
         let to = with_batch(&read, room, &tail, end.min(Seq(first.0 + TRIMMED_MAX)))?;
         let last = forget(context, room, first, to)?;
         tail.first_seq = to;
@@ -222,14 +226,14 @@ impl Rules for TrimRoom {
         if !more {
             context.tell_and_record(room, EventBody::Room)?;
         }
-        // People are told once, in the end.
+        // Only the last step sends new unread counts to the members. Seq 0 affects nobody.
         let seq = if more { Seq(0) } else { to };
         context.touch(Touched::Unread { room, seq });
         Ok(Done::new(Swept { more }))
     }
 }
 
-/// Removes messages with all that belongs to them. Returns the last of them.
+/// Removes the messages from `first` up to but excluding `to`, with all their related rows. Returns the last of them.
 fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: Seq) -> Result<MessageRow, Fatal> {
     let place = |seq| at::Message { room, seq }.encode(context.space);
     let rows = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
@@ -253,7 +257,7 @@ fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: S
         first_rev.get_or_insert(row.head.created_rev);
         last = Some(row);
     }
-    // Their threads are listed by their last answers, which may stay.
+    // The index of threads is keyed by the last reply, which may lie outside the removed range.
     let place = |seq| at::Thread { room, seq }.encode(context.space);
     let threads = context.state.scan(&place(first), &place(to), false, usize::MAX)?;
     let last_answers: BTreeSet<Seq> = threads
@@ -276,7 +280,8 @@ fn forget<V: View>(context: &mut Context<'_, V>, room: RoomId, first: Seq, to: S
     Ok(last)
 }
 
-/// What the room's feed told of messages before the first one that is kept came: all of it is about removed ones.
+/// Removes the feed events about messages in the revisions `from..to`. They precede the first message that is kept, so
+/// all of them refer to removed messages.
 fn forget_events<V: View>(
     context: &mut Context<'_, V>,
     room: RoomId,

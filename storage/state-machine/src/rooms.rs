@@ -1,4 +1,4 @@
-//! Rooms. Whoever makes one is its owner, unless it is root.
+//! Creating, changing, deleting and listing rooms. The creator of a room becomes its owner, unless the creator is root.
 
 use std::collections::BTreeSet;
 
@@ -46,11 +46,11 @@ impl Rules for CreateRoom {
         names::check("room", &self.room)?;
         fields::optional(&self.title, fields::title)?;
         if self.members.len() > NEW_ROOM_MEMBERS_MAX {
-            let detail = format!("a room begins with at most {NEW_ROOM_MEMBERS_MAX} members");
+            let detail = format!("a room can be created with at most {NEW_ROOM_MEMBERS_MAX} members");
             return Err(Rejection::new(Code::TooLarge, detail));
         }
         self.members.iter().try_for_each(|name| names::check("members", name))?;
-        // Naming someone twice means the same as naming him once.
+        // Duplicate names are ignored.
         let mut seen = BTreeSet::new();
         self.members.retain(|name| seen.insert(name.clone()));
         fields::make_canonical(&mut self.attributes)
@@ -105,7 +105,7 @@ pub struct UpdateRoom {
     pub title: Patch<String>,
     /// A merge patch for the attributes: `Set` holds a JSON object as text that is merged in.
     pub attributes: Patch<String>,
-    /// For owners, as what is kept.
+    /// Only owners may change `join` and `retention`.
     pub join: Since<4, Patch<Join>>,
     pub retention: Since<4, Patch<RetentionPatch>>,
 }
@@ -139,7 +139,7 @@ impl Again for UpdateRoom {
         }
     }
 
-    /// As the room is now: what it was is not kept.
+    /// Answers a retry with the room's current state, because the original answer is not stored.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Room, Stop> {
         let Decided::RoomUpdated { id, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
@@ -196,7 +196,7 @@ impl Ask for GetRoom {
     }
 }
 
-/// The caller's rooms, or all: for admins, and always to root. By name.
+/// Lists the caller's rooms, ordered by name. Admins may set `all` to list every room; root always gets every room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListRooms {
     pub all: bool,
@@ -238,7 +238,7 @@ impl Ask for ListRooms {
             } else {
                 UserRoomRow::from_bytes(value)?.room
             };
-            // Of a very large room that was deleted, rows of its members may have stayed.
+            // Deleting a very large room may leave rows in its members' room indexes. Skip them.
             match read.row(at::Room { room })? {
                 Some(row) => Ok(Some(RoomRow::entity(row, room, &read.tail(room)?))),
                 None => Ok(None),
@@ -248,7 +248,7 @@ impl Ask for ListRooms {
     }
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<Done<Room>, Stop> {
     let CreateRoom {
@@ -282,7 +282,7 @@ fn create<V: View>(context: &mut Context<'_, V>, command: CreateRoom) -> Result<
     Ok(Done::new(begin(context, beginning, &members)?))
 }
 
-/// A room that is to be.
+/// The properties of a new room.
 pub(crate) struct Beginning {
     pub(crate) name: String,
     pub(crate) kind: RoomKind,
@@ -355,7 +355,7 @@ pub(crate) fn begin<V: View>(
     Ok(row.entity(room, &tail))
 }
 
-/// The creator as owner, and the others, each once.
+/// Returns the members of a new room without duplicates: the creator as owner, unless it is root, and then the others.
 fn first_members<V: View>(
     context: &Context<'_, V>,
     kind: RoomKind,
@@ -370,7 +370,7 @@ fn first_members<V: View>(
         let Some(Named { id, name, .. }) = context.read().user_named(&name)? else {
             return Err(Refusal::UnknownMember { user: name }.into());
         };
-        // Two names may be those of one.
+        // Two names may belong to the same user.
         if seen.insert(id) {
             members.push((name, id, Role::Member));
         }
@@ -433,10 +433,10 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateRoom) -> Result<
     Ok(Done::new(row.entity(room, &tail)))
 }
 
-/// Deletes the room and all that goes with it as ranges, so that its cost does not grow with the history.
+/// Deletes the room and its rows with range deletions, so that the cost does not grow with the history.
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Deleted>, Stop> {
     let RoomNameRow { room, .. } = allowed(context, name, |caller| caller.check_delete())?;
-    // Of more members the rows stay; they name a room id that is gone, and are skipped.
+    // Members beyond this limit keep their index rows. Readers skip them, because the room id is gone.
     let members = Group::of::<at::Member>(room).range(context.space);
     let members = context
         .state
@@ -464,7 +464,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
     Ok(Done::new(Deleted))
 }
 
-/// The room that the path names, if the caller may and the conditions hold.
+/// Returns the named room, if the caller passes `check` and the request's conditions hold.
 fn allowed<V: View>(
     context: &Context<'_, V>,
     name: &str,

@@ -1,9 +1,9 @@
-//! Rows that apply reads again and again: the callers, the rooms, their tails, the memberships, the clock. They are
-//! remembered beyond one write of the state, because the next entries mostly want the same ones.
+//! A cache for the rows that apply reads repeatedly: callers, rooms, room tails, memberships and the clock. It is kept
+//! across writes of the state, because the next entries mostly read the same rows.
 
 #[expect(
     clippy::disallowed_types,
-    reason = "it is only asked for keys: its order decides nothing"
+    reason = "only used for lookups, so its order affects nothing"
 )]
 use std::collections::HashMap;
 
@@ -13,20 +13,21 @@ use crate::view::Change;
 #[cfg(doc)]
 use crate::view::Overlay;
 
-/// The working set of some hundred rooms and their senders; at most 5 MiB with keys. When it is full it is emptied:
-/// what is still wanted is back after one entry, and what is not is gone.
+/// Enough for a few hundred rooms and their senders; at most 5 MiB with keys. A full cache is cleared, and the rows
+/// that are still in use return with the next entry.
 const ROWS_MAX: usize = 4096;
-/// Larger values are not remembered: what apply reads again and again is small.
+/// Larger values are not cached, because the rows that apply reads repeatedly are small.
 const VALUE_BYTES_MAX: usize = 1024;
 
-/// What a state answers for some of its keys; none is that there is no such row. Whoever writes the state must tell it
-/// (see [`Overlay::into_changes_and_cache`]), or forget it.
+/// Cached values of some keys of the state; `None` means that the row does not exist. Code that writes the state must
+/// update the cache (see [`Overlay::into_changes_and_cache`]) or discard it.
 #[derive(Debug, Clone, Default)]
 pub struct RowCache {
-    /// Found by hash: most reads of apply end here. It must never be gone through: its order is another one on each node.
+    /// A hash map for speed, because most reads of apply are served here. Never iterate over it: the order differs
+    /// between nodes.
     #[expect(
         clippy::disallowed_types,
-        reason = "it is only asked for keys: its order decides nothing"
+        reason = "only used for lookups, so its order affects nothing"
     )]
     rows: HashMap<Vec<u8>, Option<Vec<u8>>, RandomState>,
 }
@@ -46,7 +47,8 @@ impl RowCache {
         self.rows.insert(key.to_vec(), value.clone());
     }
 
-    /// The state changes like this. New rows are not remembered before somebody reads them: most are messages.
+    /// Updates the cache with changes to the state. New rows are not cached until they are read, because most are
+    /// messages.
     pub(crate) fn follow(&mut self, changes: &[Change]) {
         for change in changes {
             match change {
@@ -63,7 +65,7 @@ impl RowCache {
                         *row = None;
                     }
                 }
-                // Rare: rooms that are deleted, and trims of the journal.
+                // Range deletions are rare, for example when a room is deleted or the journal is trimmed.
                 Change::DeleteRange { .. } => self.rows.clear(),
             }
         }

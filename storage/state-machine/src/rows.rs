@@ -1,9 +1,8 @@
-//! The stored values, each with its kind and form in front (see [`crate::codec`]). They hold ids
-//! where entities hold names. A row gets a new field as a [`Since`]; nothing else of a row changes, or the golden
-//! bytes below fail.
+//! The stored values, each prefixed with its kind and form (see [`crate::codec`]). Rows hold ids where entities hold
+//! names. Add a new field as a [`Since`]. Any other change to a row fails the golden tests in `rows/tests.rs`.
 //!
-//! An older build reads [`SystemRow`], [`VersionRow`] and [`TimersRow`] before it knows that it is too old for the state.
-//! They get no new fields, so that it can say so.
+//! An older build reads [`SystemRow`], [`VersionRow`] and [`TimersRow`] before it knows that it is too old for the
+//! state. These rows never get new fields, so that the build can still report the problem.
 
 mod borrowed;
 
@@ -37,7 +36,7 @@ pub(crate) trait Row: Encode + Decode<()> {
     }
 }
 
-/// What every change writes: the revision, and beside it all that would else be a row of its own.
+/// The row that every change writes: the revision, and other counters that would otherwise need their own rows.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SystemRow {
     pub(crate) epoch: Epoch,
@@ -46,15 +45,15 @@ pub(crate) struct SystemRow {
     pub(crate) elapsed_ms: u64,
     pub(crate) next_user: UserId,
     pub(crate) next_room: RoomId,
-    /// How many dedup records there are.
+    /// The number of idempotency records.
     pub(crate) dedup_records: u64,
-    /// No record expires before; none while there are no records. Tells without a scan that there
-    /// is nothing to sweep, and lets the sweep begin behind what is already gone.
+    /// No idempotency record expires before this time; `None` if there are none. It shows without a scan that there is
+    /// nothing to sweep, and lets the sweep skip deleted rows.
     pub(crate) dedup_oldest_ms: Option<u64>,
 }
 
 impl Default for SystemRow {
-    /// A store in which nothing has happened.
+    /// Returns the row of an empty store.
     fn default() -> Self {
         Self {
             epoch: Epoch::FIRST,
@@ -100,17 +99,17 @@ impl UserRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct UserNameRow {
     pub(crate) user: UserId,
-    /// As in the user's own row: who asks is looked up by name, with each command.
+    /// A copy of the role in `UserRow`, because every command looks up its caller by name.
     pub(crate) role: Since<4, UserRole>,
-    /// He has another name now, which his own row says.
+    /// True if this is a former name. `UserRow` has the current one.
     pub(crate) former: Since<4, bool>,
 }
 
-/// A name that the user had.
+/// An entry in the index of a user's former names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FormerNameRow {}
 
-/// There is an admin.
+/// An entry in the index of admins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct AdminRow {}
 
@@ -123,9 +122,9 @@ pub(crate) struct RoomRow {
     pub(crate) created_at_ms: u64,
     pub(crate) created_by: UserId,
     pub(crate) created_by_name: String,
-    /// Who may become a member. None: that is as the kind says.
+    /// Who may become a member. `None` means the default for the room's kind.
     pub(crate) join: Since<4, Option<Join>>,
-    /// What is kept of its messages. None: all.
+    /// The retention limits. `None` keeps all messages.
     pub(crate) retention: Since<4, Option<Retention>>,
 }
 
@@ -149,28 +148,28 @@ impl RoomRow {
     }
 }
 
-/// The name of a large room that is gone: some of its members have no other sign of that.
+/// Records the deletion of a room with too many members to give each of them a private event.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct GoneRoomRow {
     pub(crate) name: String,
-    /// The change that deleted it.
+    /// The revision that deleted the room.
     pub(crate) rev: Revision,
 }
 
-/// What a send needs to know of a room, so that it reads neither title nor attributes.
+/// The facts about a room that a send needs, so that it reads neither title nor attributes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RoomNameRow {
     pub(crate) room: RoomId,
     pub(crate) kind: RoomKind,
     pub(crate) created_rev: Revision,
-    /// Somebody is banned, or was: only then is there anything to look for.
+    /// True if the room has ever had a ban. Otherwise the ban lookup is skipped.
     pub(crate) has_bans: Since<4, bool>,
-    /// As in the room's own row.
+    /// A copy of the field in `RoomRow`.
     pub(crate) join: Since<4, Option<Join>>,
 }
 
 impl RoomNameRow {
-    /// Whether anybody may become a member.
+    /// Returns whether anybody may join.
     pub(crate) fn is_open(&self) -> bool {
         match self.join.0 {
             Some(join) => join == Join::Open,
@@ -179,12 +178,12 @@ impl RoomNameRow {
     }
 }
 
-/// Of so many who speak in a room, its tail says how far they have read.
+/// The number of recent senders whose read receipts are kept in the room's tail.
 pub(crate) const SPEAKERS_MAX: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct RoomTailRow {
-    /// The floor: no message before it is kept. 1 until something is cut off.
+    /// The seq of the oldest retained message. It is 1 until retention removes a message.
     pub(crate) first_seq: Seq,
     pub(crate) last_seq: Seq,
     /// The largest sent_at of all messages so far.
@@ -192,25 +191,26 @@ pub(crate) struct RoomTailRow {
     pub(crate) members: u64,
     /// How many of the members are owners, so that the last one is known without a scan.
     pub(crate) owners: u64,
-    /// The last change of anything that the room shows, its last_seq and member_count included.
+    /// The revision of the last change to any visible field of the room, including last_seq and member_count.
     pub(crate) rev: Revision,
-    /// The last change that feeds tell, besides messages.
+    /// The revision of the last change that feeds report, other than a new message: a room event or a receipt.
     pub(crate) told: Since<4, Revision>,
-    /// How many of its messages count as unread for those who have not read them.
+    /// The running total of messages that count as unread until a member reads them.
     pub(crate) count: Since<4, u64>,
-    /// The last seq before there were counts. None: nothing was sent since.
+    /// The last seq before unread counts began. `None` if nothing has been sent since they began.
     pub(crate) uncounted: Since<4, Option<Seq>>,
-    /// The count of the last message that retention has removed.
+    /// The running `count` of the last message that retention removed.
     pub(crate) gone: Since<4, u64>,
-    /// Who has lately sent messages that count, the last one first. Each has read up to his own. His own row says so once he
-    /// is no longer here, so that a conversation of a few writes no rows of members.
+    /// The latest senders of messages that count as unread, newest first. Each has read up to their own message. That
+    /// receipt moves to the member's row when the sender drops out of this list, so a conversation among a few users
+    /// writes no member rows.
     pub(crate) speakers: Since<4, [Option<Speaker>; SPEAKERS_MAX]>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct Speaker {
     pub(crate) user: UserId,
-    /// His last message that counts.
+    /// The user's last message that counts as unread.
     pub(crate) seq: Seq,
     pub(crate) count: u64,
 }
@@ -228,16 +228,17 @@ pub(crate) struct MemberRow {
     pub(crate) joined_at_ms: u64,
     pub(crate) joined_seq: Seq,
     pub(crate) rev: Revision,
-    /// He wants no notifications from the room.
+    /// Whether the member has turned off notifications from the room.
     pub(crate) muted: Since<4, bool>,
-    /// The change with which he came; 0: before cluster version 4.
+    /// The revision at which the member joined, or 0 if that was before cluster version 4.
     pub(crate) joined: Since<4, Revision>,
-    /// How far he has read, and the room's count there: see [`crate::receipts::Reading`].
+    /// The last seq that the member has read. `read_count` is the room's running count at that message: see
+    /// [`crate::receipts::Reading`].
     pub(crate) read: Since<4, Seq>,
     pub(crate) read_count: Since<4, u64>,
-    /// How far his devices have the room.
+    /// The last seq that was delivered to the member's devices.
     pub(crate) delivered: Since<4, Seq>,
-    /// The last change in which he said so.
+    /// The revision of the member's last explicit receipt.
     pub(crate) receipt: Since<4, Revision>,
 }
 
@@ -258,16 +259,16 @@ pub(crate) struct UserRoomRow {
     pub(crate) room: RoomId,
 }
 
-/// The only place that holds a message's content. A later version adds a salted digest of the
-/// content and the hash of the row before.
+/// A message. Its current content is stored only here. A later version is planned to add a salted digest of the content
+/// and the hash of the previous row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MessageRow {
     pub(crate) head: MessageHead,
-    /// The last change of this message.
+    /// The revision of the last change to this message.
     pub(crate) rev: Revision,
     pub(crate) sent_at_ms: u64,
     pub(crate) sender: UserId,
-    /// The sender's name when he sent: it stays when he is deleted.
+    /// The sender's name at the time of sending. It is kept when the user is deleted.
     pub(crate) sender_name: String,
     pub(crate) kind: String,
     pub(crate) client_id: Option<String>,
@@ -276,27 +277,27 @@ pub(crate) struct MessageRow {
     pub(crate) text: Option<String>,
     pub(crate) edited_at_ms: Option<u64>,
     pub(crate) redacted_at_ms: Option<u64>,
-    /// The message that it answers in a thread of its own.
+    /// The root message of the thread, if this is a reply in a thread.
     pub(crate) thread: Since<4, Option<Seq>>,
-    /// Whom it calls: see [`crate::Mentions::of_text`].
+    /// The mentioned users: see [`crate::Mentions::of_text`].
     pub(crate) mentions: Since<4, Option<String>>,
-    /// How many messages of the room count as unread, up to this one.
+    /// The running total of the room's messages that count as unread, up to and including this one.
     pub(crate) count: Since<4, u64>,
-    /// See [`crate::files::unpack`].
+    /// The attached files in packed form: see [`crate::files::unpack`].
     pub(crate) files: Since<4, Vec<u8>>,
 }
 
-/// What searches look at; the first fields of the row. Both grow, or stay, from seq to seq.
+/// The first fields of a message's row, used for binary search. Neither decreases as the seq increases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MessageHead {
-    /// The change that made the message.
+    /// The revision that created the message.
     pub(crate) created_rev: Revision,
     /// The largest sent_at of all messages up to this one.
     pub(crate) sent_at_max_ms: u64,
 }
 
 impl MessageHead {
-    /// Reads no more of a message's row than its head.
+    /// Decodes only the head of a message's row.
     pub(crate) fn decode(row: &[u8]) -> Result<Self, DecodeError> {
         codec::decode_prefix(MessageRow::KIND, codec::known_form(row), row).map(|(head, _)| head)
     }
@@ -331,7 +332,7 @@ pub(crate) struct ClientIdRow {
     pub(crate) seq: Seq,
 }
 
-/// An event that is not a message. Deletion of the room is none: its feed goes with it.
+/// A room event other than a message. A room's deletion is not stored, because the feed is deleted with the room.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct FeedRow {
     pub(crate) body: EventBody,
@@ -340,14 +341,13 @@ pub(crate) struct FeedRow {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DedupRow {
     pub(crate) fingerprint: u128,
-    /// On the replicated clock.
+    /// The expiry time, on the replicated clock.
     pub(crate) expires_ms: u64,
     pub(crate) decided: Decided,
 }
 
-/// What was decided under an idempotency key, by reference: ids, seqs, revisions, times and codes.
-/// Names and texts of the answer are in the command, which comes again with the key. Tags are
-/// never reused.
+/// The result stored under an idempotency key: only ids, seqs, revisions, times and codes. The answer's names and texts
+/// are taken from the retried command. Stored variant tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum Decided {
     UserCreated {
@@ -382,7 +382,7 @@ pub(crate) enum Decided {
         rev: Revision,
         sent_at_ms: u64,
     },
-    /// Runs of seqs (first, count): a batch without duplicates is one.
+    /// The seqs as runs of (first, count). A batch without duplicates is a single run.
     SentBatch {
         runs: Vec<(Seq, u64)>,
         rev: Revision,
@@ -401,13 +401,13 @@ pub(crate) enum Decided {
         token: FencingToken,
         expires_ms: u64,
     },
-    /// The owner is not in the command.
+    /// Stores the owner, because the command does not contain it.
     LockRenewed {
         owner: String,
         token: FencingToken,
         expires_ms: u64,
     },
-    /// From cluster version 4 on, in the place of `Refused`.
+    /// Replaces `Refused` from cluster version 4 on.
     RefusedFor(Refusal),
     Changed,
     FileAdded {
@@ -425,7 +425,7 @@ pub(crate) enum Decided {
     },
     Transacted {
         succeeded: bool,
-        /// One for each operation.
+        /// One result for each operation.
         kept: Vec<Decided>,
         rev: Revision,
     },
@@ -433,7 +433,7 @@ pub(crate) enum Decided {
 }
 
 impl Decided {
-    /// A refusal as it is kept at the cluster version.
+    /// Converts a refusal to the form that this cluster version stores.
     pub(crate) fn refused(refusal: Refusal, version: u32) -> Self {
         if version >= REFUSALS_BY_KIND {
             Decided::RefusedFor(refusal)
@@ -443,7 +443,7 @@ impl Decided {
     }
 }
 
-/// A place in the queue: all it says is in the key.
+/// An entry in the expiry queue of idempotency records. All of the data is in the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct DedupExpiryRow {}
 
@@ -453,39 +453,39 @@ pub(crate) struct VersionRow {
     pub(crate) version: u32,
 }
 
-/// What is said of all that expires, besides idempotency keys.
+/// Totals for everything that expires, except idempotency keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(crate) struct TimersRow {
-    /// Nothing expires before; none while there is nothing. Tells without a scan that there is nothing to
-    /// sweep, and lets the sweep begin behind what is already gone.
+    /// Nothing expires before this time; `None` if the queue is empty. It shows without a scan that there is nothing to
+    /// sweep, and lets the sweep skip deleted rows.
     pub(crate) next_ms: Option<u64>,
     /// How many locks there are, held or not.
     pub(crate) locks: u64,
     pub(crate) sessions: u64,
 }
 
-/// A place in the queue: all it says is in the key.
+/// An entry in the expiry queue. All of the data is in the key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct ExpiryRow {}
 
-/// An earlier text.
+/// An earlier text of an edited message.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct MessageRevisionRow {
-    /// Counts the message's earlier texts from 1, so that the last one tells how many there are.
+    /// Numbers the message's earlier texts from 1, so the last number is also their count.
     pub(crate) number: u32,
     pub(crate) text: String,
-    /// When it was sent, or edited to be this.
+    /// The time of the send or edit that produced this text.
     pub(crate) at_ms: u64,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct SessionRow {
     pub(crate) user: UserId,
-    /// The change that began it.
+    /// The revision that created the session.
     pub(crate) began: Revision,
     pub(crate) device: Option<String>,
     pub(crate) created_at_ms: u64,
-    /// On the replicated clock.
+    /// The expiry time, on the replicated clock.
     pub(crate) expires_ms: u64,
 }
 
@@ -501,28 +501,29 @@ pub(crate) struct LockRow {
     pub(crate) last_token: FencingToken,
     pub(crate) holder: Option<HolderRow>,
     pub(crate) waiters: u32,
-    /// Nobody who waits began before: lets the search for whose turn it is begin behind those who are gone.
+    /// No current waiter began before this revision, so the search for the next waiter can skip deleted rows.
     pub(crate) served: Revision,
-    /// Its place in the queue of expiry: when the holder's time is over, or the free lock is forgotten.
+    /// The lock's time in the expiry queue: when the holder's ttl ends, or when a free lock is deleted.
     pub(crate) timer_ms: u64,
-    /// None while there is a holder.
+    /// The holders of shares. Empty while the lock has an exclusive holder.
     pub(crate) sharers: Since<4, Sharers>,
     pub(crate) broken: Since<4, Option<Break>>,
 }
 
-/// Part of a lock's row, or of a sharer's.
+/// An exclusive or shared holder of a lock. Part of the lock's row, or of a sharer's row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct HolderRow {
     pub(crate) owner: String,
     pub(crate) caller: UserId,
     pub(crate) token: FencingToken,
-    /// The change with which he asked.
+    /// The revision of the holder's request.
     pub(crate) since: Revision,
-    /// Who asked, and may not have heard of the grant; nobody once he asked again under his idempotency key.
+    /// The id of the request, whose client may not have received the grant. It is `NOBODY` after a retry under the same
+    /// idempotency key.
     pub(crate) waiter: WaiterId,
-    /// What it was taken with.
+    /// The ttl with which the lock was acquired.
     pub(crate) ttl_ms: u64,
-    /// On the replicated clock.
+    /// The expiry time, on the replicated clock.
     pub(crate) expires_ms: u64,
     pub(crate) data: Option<String>,
 }
@@ -536,17 +537,17 @@ pub(crate) struct LockNameRow {
 pub(crate) struct WaiterRow {
     pub(crate) owner: String,
     pub(crate) caller: UserId,
-    /// Who asked; nobody once he asked again under his idempotency key.
+    /// The id of the request. It is `NOBODY` after a retry under the same idempotency key.
     pub(crate) waiter: WaiterId,
     pub(crate) home: Home,
     pub(crate) ttl_ms: u64,
-    /// On the replicated clock, as the deadline.
+    /// The time of the request. Like `deadline_ms`, it is on the replicated clock.
     pub(crate) asked_ms: u64,
     pub(crate) deadline_ms: u64,
     pub(crate) data: Option<String>,
-    /// Under which idempotency key of the caller he asked: the record says that he waits.
+    /// The request's idempotency key. Its record says `LockWaiting` until the wait ends.
     pub(crate) key: Option<String>,
-    /// The wait is for a share of the lock.
+    /// Whether the request is for a shared lock.
     pub(crate) shares: Since<4, bool>,
 }
 
@@ -555,18 +556,18 @@ pub(crate) struct HomeWaiterRow {
     pub(crate) run: RunId,
 }
 
-/// What an entry of the log did (see [`crate::journal`]).
+/// The changes that one log entry made (see [`crate::journal`]).
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct JournalRow {
-    /// The replicated clock.
+    /// The time of the entry, on the replicated clock.
     pub(crate) at_ms: u64,
-    /// By how many revisions after the first, in order.
+    /// The touched items in order, each with its revision as an offset from the entry's first revision.
     pub(crate) touched: Vec<(u32, Touched)>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct JournalStartRow {
-    /// All that happened after this revision is in the journal.
+    /// The journal has every change after this revision.
     pub(crate) after: Revision,
 }
 

@@ -1,5 +1,5 @@
-//! What a search asks the state. An index beside the state only suggests messages: whether the caller may read them, and
-//! what they say now, is decided here.
+//! The queries behind full-text search. The search index only suggests messages. These queries check that the caller
+//! may read them, and match their current text.
 
 mod texts;
 
@@ -16,13 +16,13 @@ use crate::refusal::Refusal;
 use crate::rejection::{Rejection, Stop, settle};
 use crate::version::JOURNAL;
 
-/// A page of results ends once so much text was looked at.
+/// A page of results ends after this many bytes of text have been read.
 const READ_BYTES_MAX: usize = 1 << 20;
 
-/// Where the caller searches, and for whose messages.
+/// Resolves the rooms and the sender to which a search is limited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetScope {
-    /// None: the rooms that the caller is a member of; for root, all.
+    /// If `None`, the search covers the caller's rooms, or all rooms for root.
     pub room: Option<String>,
     pub sender: Option<String>,
 }
@@ -30,7 +30,7 @@ pub struct GetScope {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scope {
     pub caller: UserId,
-    /// None: all.
+    /// `None` means all rooms.
     pub rooms: Option<BTreeSet<RoomId>>,
     pub sender: Option<UserId>,
 }
@@ -75,7 +75,7 @@ impl Ask for GetScope {
     }
 }
 
-/// The first `limit` of the suggested messages that the caller may read, and in whose present text `find` finds something.
+/// Returns the first `limit` suggested messages that the caller may read and whose current text matches `find`.
 pub struct GetHits<F> {
     pub suggested: Vec<MessageId>,
     pub limit: usize,
@@ -85,17 +85,17 @@ pub struct GetHits<F> {
 #[derive(Debug)]
 pub struct Hits<T> {
     pub hits: Vec<Hit<T>>,
-    /// There may be further ones among those that were suggested.
+    /// Whether the remaining suggestions may contain more hits.
     pub more: bool,
 }
 
 #[derive(Debug)]
 pub struct Hit<T> {
-    /// Its place among those that were suggested.
+    /// The index of the message in `suggested`.
     pub place: usize,
     pub message: Message,
     pub found: T,
-    /// The caller may read it only as an admin: for the audit.
+    /// Whether the caller may read the message only as an admin. The audit records this.
     pub as_admin: bool,
 }
 

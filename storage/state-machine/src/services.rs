@@ -1,9 +1,9 @@
-//! Services: which instances there are, where, and how healthy.
+//! The service registry: the instances of each service, with their addresses and health.
 //!
-//! - An instance lives as long as it repeats its registration. A heartbeat that says nothing new takes no revision and
-//!   wakes nobody.
-//! - An instance whose time is over is not shown, swept or not. The sweep wakes those who wait for the service.
-//! - A service is forgotten with its last instance.
+//! - An instance stays registered as long as it repeats its registration. A heartbeat that changes nothing takes no
+//!   revision and wakes no watcher.
+//! - An expired instance is hidden even before a sweep removes it. The sweep wakes the service's watchers.
+//! - A service is deleted with its last instance.
 
 use std::net::Ipv6Addr;
 
@@ -23,14 +23,15 @@ use crate::version::BUS;
 use crate::view::View;
 use crate::{fields, names};
 
-/// Of one service: an answer has them all. At the bound a new one is refused as rate limited.
+/// The maximum number of instances per service, so that one response holds them all. A further one is refused as rate
+/// limited.
 pub const INSTANCES_MAX: u32 = 1000;
-/// Of all services, with the same refusal.
+/// The maximum number of instances of all services together. A further one is refused as rate limited.
 pub const ALL_INSTANCES_MAX: u32 = 100_000;
-/// RFC 1035.
+/// The maximum length of a host name (RFC 1035).
 const HOST_BYTES_MAX: usize = 253;
 
-/// Tags are never reused.
+/// The health that an instance reports. Stored variant tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub enum Health {
     #[default]
@@ -52,7 +53,7 @@ pub struct Instance {
     pub health: Health,
     /// A JSON object as text.
     pub attributes: Option<String>,
-    /// The last change. A heartbeat is none.
+    /// The revision of the last change. A heartbeat does not count as a change.
     pub rev: Revision,
 }
 
@@ -61,11 +62,11 @@ pub struct Service {
     pub service: String,
     /// The service has not changed after this revision. Watch [`Topic::service`] to wait for a later one.
     pub rev: Revision,
-    /// By name.
+    /// The instances, ordered by name.
     pub instances: Vec<Instance>,
 }
 
-/// A service in the list of all.
+/// An item in the list of services.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServiceCount {
     pub service: String,
@@ -76,7 +77,7 @@ pub struct ServiceCount {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct ServicesRow {
     instances: u32,
-    /// When a service last lost its last instance. A service without a row has not changed since.
+    /// The last revision at which any service lost its last instance. A service without a row has not changed since.
     emptied: Revision,
 }
 
@@ -93,14 +94,14 @@ pub struct InstanceRow {
     ttl: Ttl,
 }
 
-/// Names the instance that a place in the queue of expiry means.
+/// Maps an entry of the expiry queue to its instance.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct InstanceTimerRow {
     name: String,
 }
 
-/// `host:port`, where the host is a DNS name, an IPv4 address, or an IPv6 address in brackets. Programs write it into the
-/// configuration of proxies, so it has no other characters.
+/// Checks that the address is `host:port`, where the host is a DNS name, an IPv4 address, or an IPv6 address in
+/// brackets. Other characters are refused, because programs copy the address into the configuration of proxies.
 pub fn check_address(address: &str) -> Result<(), Rejection> {
     let (host, port) = address.rsplit_once(':').unwrap_or_default();
     let is_port = port.len() <= 5
@@ -120,7 +121,7 @@ pub fn check_address(address: &str) -> Result<(), Rejection> {
     }
 }
 
-/// Registers an instance, or says that it still lives.
+/// Registers an instance, or renews its registration as a heartbeat.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutInstance {
     pub service: String,
@@ -148,7 +149,7 @@ impl Rules for PutInstance {
     const TRAITS: Traits = Traits {
         since: BUS,
         long: false,
-        // Mostly a heartbeat: a full disk must not empty the registry.
+        // Most of these commands are heartbeats. They must pass on a full disk, or the registry would become empty.
         frees_space: true,
     };
 
@@ -231,11 +232,11 @@ impl Rules for DeleteInstance {
     }
 }
 
-/// An unknown service has no instances.
+/// Reads the instances of a service. An unknown service gives an empty list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetService {
     pub service: String,
-    /// Only the healthy instances, or only the others. None: all.
+    /// Selects only the healthy instances, or only the unhealthy ones. `None` selects all.
     pub healthy: Option<bool>,
 }
 
@@ -270,7 +271,7 @@ impl Ask for GetService {
     }
 }
 
-/// By name. The counts follow an expiry with the sweep.
+/// Lists the services, ordered by name. The counts include expired instances until a sweep removes them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListServices {
     pub after: Option<String>,
@@ -305,14 +306,14 @@ impl Ask for ListServices {
     }
 }
 
-/// The time of the instance that last changed at this revision is over.
+/// Removes the expired instance that last changed at revision `rev`.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, rev: Revision) -> Result<(), Stop> {
     let InstanceTimerRow { name } = context.read().must(at::InstanceTimer { rev })?;
     let row = context.read().must(at::Instance { name: &name })?;
     replace(context, &name, Some(&row), None)
 }
 
-/// An instance comes, changes or goes.
+/// Adds, replaces or removes an instance, and updates the counts.
 fn replace<V: View>(
     context: &mut Context<'_, V>,
     name: &str,

@@ -1,12 +1,12 @@
-//! Sessions: who has signed in, and with which token.
+//! Sessions: the signed-in users and their tokens.
 //!
-//! - The node that is asked verifies the password, and then proposes the session together with the hash that
-//!   it verified against: a password that was changed in between signs nobody in.
-//! - A session lasts for its ttl on the replicated clock. An entry whose clock has reached the end refuses the
-//!   token, swept or not (see `Reader::who`).
-//! - A session goes with its user, and with his password: when that changes, all of his sessions end but the
-//!   one that changes it. Whoever knew the old password is out.
-//! - However a session ends, `end` takes all of it away and wakes those who follow it: open streams.
+//! - The node that receives a sign-in verifies the password, and proposes the session together with the hash that it
+//!   checked. If the password has changed in between, the sign-in is refused.
+//! - A session lasts for its ttl on the replicated clock. An expired token is refused even before a sweep removes it
+//!   (see `Reader::who`).
+//! - Deleting a user ends all of their sessions. A password change ends all except the one that made the change, which
+//!   signs out anyone who knew the old password.
+//! - Every session ends through `end`, which removes its rows and wakes its watchers, such as open streams.
 
 use bincode::{Decode, Encode};
 
@@ -26,15 +26,16 @@ use crate::version::{LOCKS_SESSIONS_EDITS, SESSIONS_NAMED};
 use crate::view::View;
 use crate::{fields, names, push};
 
-/// Signs a user in. For root: the node has verified the password.
+/// Signs a user in. Root only: the node proposes it after verifying the password.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CreateSession {
     pub user: String,
-    /// What the password was verified against. Another one by now: `Unauthenticated`.
+    /// The hash that the password was verified against. If the user's hash has changed since, the result is
+    /// `Unauthenticated`.
     pub password_hash: String,
     pub token: TokenHash,
     pub device: Option<String>,
-    /// On the replicated clock.
+    /// The session's lifetime, on the replicated clock.
     pub ttl_ms: u64,
 }
 
@@ -57,13 +58,14 @@ impl Rules for CreateSession {
     }
 }
 
-/// Signs a user in without his password. For admins: the back end of an app knows who its users are.
+/// Signs a user in without a password. Admins only: it is meant for the back end of an app that authenticates its own
+/// users.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct OpenSession {
     pub user: String,
     pub token: TokenHash,
     pub device: Option<String>,
-    /// On the replicated clock.
+    /// The session's lifetime, on the replicated clock.
     pub ttl_ms: u64,
 }
 
@@ -94,7 +96,7 @@ impl Rules for OpenSession {
     }
 }
 
-/// Signs the caller out: the session that he asks with.
+/// Signs the caller out by ending the session of this request.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct EndSession;
 
@@ -120,10 +122,10 @@ impl Rules for EndSession {
     }
 }
 
-/// Ends one of the caller's sessions, or for root one of a user's.
+/// Ends one of the caller's sessions. Admins and root may end any user's session.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct EndOneSession {
-    /// None: the caller.
+    /// The session's user. `None` means the caller.
     pub user: Option<String>,
     pub session: Revision,
 }
@@ -151,23 +153,24 @@ impl Rules for EndOneSession {
     }
 }
 
-/// A session as its user sees it: without the token, which nobody has but he.
+/// A session as it is listed to its user. It omits the token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Session {
-    /// The change that began it is its number.
+    /// The session's number, which is the revision that created it.
     pub session: Revision,
     pub device: Option<String>,
     pub created_at_ms: u64,
-    /// On the replicated clock.
+    /// The expiry time, on the replicated clock.
     pub expires_ms: u64,
-    /// The caller asks with it.
+    /// Whether this is the session of the current request.
     pub current: bool,
 }
 
-/// The caller's sessions, or for root those of a user, the oldest first. All of them: they are few.
+/// Lists the caller's sessions, oldest first. Admins and root may list any user's. A user has few, so there is no
+/// paging.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListSessions {
-    /// None: the caller.
+    /// The user whose sessions are listed. `None` means the caller.
     pub user: Option<String>,
 }
 
@@ -195,15 +198,15 @@ impl Ask for ListSessions {
             })
         });
         let mut sessions: Vec<Session> = sessions.collect::<Result<_, Fatal>>()?;
-        // Over, and not swept yet.
+        // Hide sessions that have expired but have not been swept yet.
         sessions.retain(|session| session.expires_ms > system.elapsed_ms);
         Ok(sessions)
     }
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
-/// Whose sessions the caller means. Those of others are root's business.
+/// Returns the user whose sessions the request is about. Only admins and root may name another user.
 fn whose<V: View + ?Sized>(read: &Reader<'_, V>, who: &Who, user: Option<&str>) -> Result<UserId, Stop> {
     let Some(name) = user else {
         return Ok(who.id);
@@ -247,7 +250,7 @@ pub(crate) fn begin<V: View>(
         return Err(Refusal::TokenUsed.into());
     }
     let sessions = sessions_of(&context.read(), user)?;
-    // One session is added at a time, so that there is never more than one too many.
+    // At the limit, end the oldest session. One is enough, because sessions are added one at a time.
     if sessions.len() >= USER_SESSIONS_MAX
         && let Some((began, token)) = sessions.first()
     {
@@ -274,7 +277,7 @@ pub(crate) fn begin<V: View>(
     }))
 }
 
-/// Ends all of the user's sessions, but not the one that the caller asks with if it is to be `spared`.
+/// Ends all of the user's sessions. With `Spared::Own`, keeps the session of the current request.
 pub(crate) fn end_all<V: View>(context: &mut Context<'_, V>, user: UserId, spared: Spared) -> Result<(), Stop> {
     let own = match spared {
         Spared::Own => context.who.session.map(|(token, _)| token),
@@ -294,13 +297,13 @@ pub(crate) enum Spared {
     None,
 }
 
-/// A session's time is over.
+/// Ends a session that has expired.
 pub(crate) fn expire<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision) -> Result<(), Stop> {
     let UserSessionRow { token } = context.read().must(at::UserSession { user, began })?;
     end(context, user, began, token)
 }
 
-/// The user, if that is what his password is verified against now.
+/// Returns the user if `password_hash` is still their current hash.
 fn still_verified<V: View>(context: &Context<'_, V>, name: &str, password_hash: &str) -> Result<Named, Stop> {
     let read = context.read();
     if let Some(user) = read.user_named(name)?
@@ -308,11 +311,11 @@ fn still_verified<V: View>(context: &Context<'_, V>, name: &str, password_hash: 
     {
         return Ok(user);
     }
-    // Whether there is such a user is nobody's business who does not know his password.
+    // An unknown user gets the same refusal as a wrong password, so that callers cannot find out which users exist.
     Err(Refusal::WrongPassword.into())
 }
 
-/// The oldest first. At most [`USER_SESSIONS_MAX`], because nobody has more.
+/// Returns all of the user's sessions, oldest first. A user has at most [`USER_SESSIONS_MAX`].
 fn sessions_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<Vec<(Revision, TokenHash)>, Fatal> {
     let range = Group::of::<at::UserSession>(user).range(read.space);
     let index = read.view.scan(&range.start, &range.end, false, USER_SESSIONS_MAX)?;
@@ -323,7 +326,7 @@ fn sessions_of<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> Result<V
     decoded.collect()
 }
 
-/// Nobody asks with this token any more.
+/// Ends a session: deletes its rows and devices, and wakes its watchers.
 fn end<V: View>(context: &mut Context<'_, V>, user: UserId, began: Revision, token: TokenHash) -> Result<(), Stop> {
     let session: SessionRow = context.read().must(at::Session { token })?;
     timers::unset(context, session.expires_ms, Expiring::Session(user, began));

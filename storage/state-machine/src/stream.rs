@@ -1,8 +1,8 @@
-//! What a stream of a room delivers: messages and the events of its feed, in the order of revisions,
-//! each with the position to resume behind it.
+//! The contents of a room's stream: its messages and feed events in revision order, each with the position at which to
+//! resume after it.
 //!
-//! A revision of a room is either messages (a batch is one revision) or feed events, never both; so
-//! the index inside a position counts either.
+//! Within a room, one revision holds either messages (a batch is one revision) or feed events, never both. So the index
+//! in a position counts whichever of the two the revision has.
 
 use crate::entity::{Message, Room};
 use crate::event::{Event, EventBody};
@@ -18,8 +18,8 @@ use crate::rejection::{Fatal, Rejection, Stop};
 use crate::rows::{FeedRow, MessageRow, RoomNameRow, RoomTailRow, Row, SystemRow};
 use crate::view::{View, successor};
 
-/// What a stream of the room delivers next: everything after `after`, in order, at most
-/// `limit` items (a message each). Membership is checked again at each call.
+/// Reads the next items of a room's stream: up to `limit` items after `after`, in order. Each message is one item.
+/// Access is checked again on every call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetChanges {
     pub room: String,
@@ -32,7 +32,7 @@ pub struct GetChanges {
 pub enum RoomCursor {
     /// First the messages after this seq, then everything from the revision at which the query ran.
     AfterSeq(Seq),
-    /// From now: answers no items, only the position to go on from.
+    /// From the current revision. The answer has no items, only the position to continue from.
     Now,
     /// Everything after the position.
     After(Position),
@@ -43,9 +43,9 @@ pub struct RoomChanges {
     pub items: Vec<RoomChange>,
     /// Continue here: `RoomCursor::After(next)`. With no items and no more, this is a bookmark.
     pub next: Position,
-    /// More is there right now.
+    /// Whether more items are available right now.
     pub more: bool,
-    /// For watching.
+    /// The room's id, with which the caller can watch for further changes.
     pub room: RoomId,
 }
 
@@ -59,21 +59,21 @@ pub struct RoomChange {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RoomChangeBody {
     Message(Box<Message>),
-    /// The message was given another text in the change of this position. It is shown as it is by now: later
-    /// edits are in it, and after a redaction it has no text.
+    /// The message was edited at this position. It is shown in its current state, with any later edits, and without
+    /// text if it has been redacted since.
     Edited(Box<Message>),
-    /// The message's content went in the change of this position.
+    /// The message was redacted at this position.
     Redacted(Box<Message>),
-    /// The room was made, or changed: as it is by now.
+    /// The room was created or changed. It is shown in its current state.
     Room(Box<Room>),
-    /// What else its feed tells.
+    /// Any other event in the room's feed.
     Event(Event),
 }
 
 impl Ask for GetChanges {
     type Answer = RoomChanges;
 
-    /// What a stream asks for is hardly ever more than what has just come.
+    /// A stream follows its room closely, so it rarely reads more than the latest changes.
     fn may_take_long(&self) -> bool {
         false
     }
@@ -83,9 +83,8 @@ impl Ask for GetChanges {
         check_limit(self.limit)
     }
 
-    /// A position of another epoch or space, or older than the room, is refused as expired: the room
-    /// that it was given for may have been another one of this name. One that is ahead of this state
-    /// is answered with itself.
+    /// Refuses a position as expired if it is from another epoch or space, or older than the room, because it may
+    /// belong to an earlier room with this name. A position ahead of this state is returned unchanged, without items.
     fn answer(&mut self, State { read, system, who }: &State<'_>) -> Result<RoomChanges, Stop> {
         let name = self.room.as_str();
         let found = read.room_in_path(name)?;
@@ -95,7 +94,8 @@ impl Ask for GetChanges {
         let now = Position::after(system.epoch, read.space, system.revision);
         let limit = self.limit as usize;
 
-        // One more than asked: it shows where a revision ends, and that more is there.
+        // Read one item more than the limit, to see whether the last revision is complete and whether more items
+        // follow.
         let (items, next) = match self.after {
             RoomCursor::Now => (Vec::new(), now),
             RoomCursor::AfterSeq(seq) => {
@@ -154,7 +154,7 @@ impl Ask for GetChanges {
     }
 }
 
-/// A change and how many of its revision come before it.
+/// An item of the stream, with its index within its revision.
 pub(crate) struct Item {
     pub(crate) rev: Revision,
     pub(crate) index: u32,
@@ -179,7 +179,7 @@ fn check_position<V: View + ?Sized>(
     Ok(())
 }
 
-/// The first message that the holder of the position has not seen.
+/// Returns the seq of the first message after the position.
 pub(crate) fn first_message<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -228,7 +228,7 @@ pub(crate) fn message_items<V: View + ?Sized>(
     Ok(items)
 }
 
-/// What the room's feed tells of a change. None: nothing, or not any more.
+/// Returns the room's feed event of this revision. `None` if there is none, or if its message has been removed.
 pub(crate) fn told_at<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -241,7 +241,7 @@ pub(crate) fn told_at<V: View + ?Sized>(
     }
 }
 
-/// None: it is about a message that is not kept any more.
+/// Renders a stored feed event with current contents. `None` if it refers to a message that retention has removed.
 fn shown<V: View + ?Sized>(
     read: &Reader<'_, V>,
     room: RoomId,
@@ -273,7 +273,8 @@ pub(crate) fn feed_items<V: View + ?Sized>(
     after: Position,
     limit: usize,
 ) -> Result<Vec<Item>, Fatal> {
-    // A room's feed tells one thing a change. Inside of one is who has seen a part of a batch, or of what it did elsewhere.
+    // A room's feed has at most one event per revision. A position inside a revision counts messages of a batch or
+    // events of other rooms, so that revision's event is included.
     let rev = match after.index {
         Position::WHOLE => Revision(after.revision.0 + 1),
         _ => after.revision,
@@ -291,7 +292,7 @@ pub(crate) fn feed_items<V: View + ?Sized>(
             items.extend(shown.map(|body| Item { rev, index, body }));
         }
         match rows.last() {
-            // Some were about messages that are gone: there may be more behind.
+            // Some events were skipped because their messages are gone, so more items may follow.
             Some((last, _)) if rows.len() == wanted && items.len() < limit => start = successor(last),
             _ => return Ok(items),
         }

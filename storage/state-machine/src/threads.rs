@@ -1,5 +1,5 @@
-//! Threads: answers to a message that stand apart from the room's conversation. They are messages of the room like others,
-//! with seqs of their own, but do not count as unread in it.
+//! Threads: replies to a message that are shown apart from the room's conversation. Replies are ordinary messages of
+//! the room with their own seqs, but do not count as unread in the room.
 
 use std::ops::Range;
 
@@ -23,24 +23,24 @@ use crate::version::RECEIPTS;
 use crate::view::View;
 use crate::{bans, names};
 
-/// What a member has read of threads that are kept no more: so many of these are forgotten when he reads another.
+/// The maximum number of a member's receipts for removed threads that are deleted each time the member reads a thread.
 const THREADS_FORGOTTEN_MAX: usize = 10;
-/// Reading a thread looks at so many mentions of the reader, the newest first.
+/// The maximum number of the reader's mentions, newest first, that are checked when a thread is marked as read.
 const CALLS_READ_MAX: usize = 1000;
-/// Of those without an index, so many are read in one scan.
+/// The number of mentions read per scan where there is no index by thread.
 const CALLS_AT_ONCE: usize = 20;
 
-/// What a thread is, by the message that it answers.
+/// The summary of a thread, keyed by its root message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ThreadRow {
     replies: u64,
     last_seq: Seq,
-    /// None: no answer was sent since cluster version 5. See [`Self::unindexed_through`].
+    /// `None` if no reply was sent since cluster version 5. See [`Self::unindexed_through`].
     unindexed_through: Since<5, Option<Seq>>,
 }
 
 impl ThreadRow {
-    /// The last answer from before cluster version 5, or 0. Mentions up to it may have no [`at::ThreadMention`].
+    /// Returns the last reply from before cluster version 5, or 0. Mentions up to it may have no [`at::ThreadMention`].
     fn unindexed_through(&self) -> Seq {
         self.unindexed_through.0.unwrap_or(self.last_seq)
     }
@@ -50,14 +50,14 @@ impl ThreadRow {
     }
 }
 
-/// An answer in a thread.
+/// An entry in the index of a thread's replies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct AnswerRow {
-    /// Counts them from 1.
+    /// The reply's number within its thread, starting at 1.
     number: u64,
 }
 
-/// The thread whose last answer it is.
+/// Maps the last reply of a thread to the thread, so that threads can be listed by latest activity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LastAnswerRow {
     thread: Seq,
@@ -67,11 +67,11 @@ pub struct LastAnswerRow {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ThreadReadRow {
     pub(crate) seq: Seq,
-    /// That of the answer.
+    /// The number, within the thread, of the reply at `seq`.
     number: u64,
 }
 
-/// Refuses a thread that cannot be one.
+/// Checks that the message `thread` can be the root of a thread: it must exist and must not be in a thread itself.
 pub(crate) fn check<V: View>(
     context: &Context<'_, V>,
     room: RoomId,
@@ -92,8 +92,8 @@ pub(crate) fn check<V: View>(
     }
 }
 
-/// The message is an answer in the thread. Whoever says something there has read what is before it. Whether something there
-/// called him.
+/// Adds the message `seq` to the thread, and marks the thread as read for its sender. Returns whether that cleared any
+/// unread mention of the sender.
 pub(crate) fn answer<V: View>(
     context: &mut Context<'_, V>,
     (room, tail): (RoomId, &RoomTailRow),
@@ -130,14 +130,14 @@ pub(crate) fn answer<V: View>(
     }
 }
 
-/// What has changed for a member who has read a thread.
+/// The effects of marking a thread as read.
 struct HasRead {
     further: bool,
-    /// Something there called him that he had not read.
+    /// Whether any unread mention of the member was cleared.
     is_called: bool,
 }
 
-/// The member has read the thread up to there, and so what calls him in it.
+/// Marks the thread as read up to `row.seq`, and clears the member's mentions up to that reply.
 fn put_read<V: View>(
     context: &mut Context<'_, V>,
     tail: &RoomTailRow,
@@ -150,7 +150,7 @@ fn put_read<V: View>(
     let before = context.read().row(at::ThreadRead { room, user, thread })?;
     let further = before.is_none_or(|before| before.seq < row.seq);
     if further {
-        // Some of those that are kept no more.
+        // Also delete a few of the member's receipts for threads that retention has removed.
         let (from, to) = (place(Seq(0)), place(tail.first_seq));
         for (key, _) in context.state.scan(&from, &to, false, THREADS_FORGOTTEN_MAX)? {
             context.delete(at::ThreadRead::decode(&key)?);
@@ -162,7 +162,8 @@ fn put_read<V: View>(
     let mut calls = unindexed_calls(context, (room, thread), user, unindexed)?;
     calls.extend(indexed_calls(context, (room, thread), user, row.seq)?);
     let is_called = calls.iter().any(|seq| *seq > behind);
-    // Mentions that the member has read in the room count no more, so deleting them alone is worth no revision.
+    // Mentions that the member has already read in the room are not counted, so deleting only those is not worth a
+    // revision.
     if further || is_called {
         for seq in calls {
             let thread = Some(thread);
@@ -172,7 +173,7 @@ fn put_read<V: View>(
     Ok(HasRead { further, is_called })
 }
 
-/// The newest [`CALLS_READ_MAX`] answers up to `last` that mention the user, as far as the index has them.
+/// Returns the newest [`CALLS_READ_MAX`] replies up to `last` that mention the user, from the index by thread.
 fn indexed_calls<V: View>(
     context: &Context<'_, V>,
     (room, thread): (RoomId, Seq),
@@ -194,7 +195,8 @@ fn indexed_calls<V: View>(
         .collect()
 }
 
-/// The answers of the thread among the newest [`CALLS_READ_MAX`] messages with these seqs that mention the user.
+/// Returns the thread's replies that mention the user, without the index by thread. Only the user's newest
+/// [`CALLS_READ_MAX`] mentions within `seqs` are considered.
 fn unindexed_calls<V: View>(
     context: &Context<'_, V>,
     (room, thread): (RoomId, Seq),
@@ -215,7 +217,7 @@ fn unindexed_calls<V: View>(
                 found.push(seq);
             }
         }
-        // Go on at the thread's previous answer: the mentions in between belong elsewhere, however many they are.
+        // Continue at the thread's previous reply. The mentions in between are outside this thread, so skip them all.
         let Some(&oldest) = calls.get(CALLS_AT_ONCE - 1) else {
             break;
         };
@@ -232,7 +234,7 @@ fn unindexed_calls<V: View>(
     Ok(found)
 }
 
-/// Until when the caller has read a thread. Never back.
+/// Advances the caller's read receipt in a thread. It never moves backwards.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ReadThread {
     pub room: String,
@@ -265,7 +267,7 @@ impl Rules for ReadThread {
             let (seq, last) = (self.seq, all.last_seq);
             return Err(Refusal::NoMessageYet { seq, last }.into());
         }
-        // The last answer up to there.
+        // Find the last reply at or before `self.seq`.
         let place = |seq| at::Answer { room, thread, seq }.encode(read.space);
         let (from, to) = (place(Seq(0)), place(Seq(self.seq.0.saturating_add(1))));
         let last = read.view.scan(&from, &to, true, 1)?.pop();
@@ -305,14 +307,14 @@ fn thread_in_path<V: View + ?Sized>(
     })?)
 }
 
-/// A thread as a reader finds it.
+/// A thread as seen by one reader.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Thread {
-    /// What it answers.
+    /// The root message of the thread.
     pub message: Message,
     pub replies: u64,
     pub last_seq: Seq,
-    /// How far the reader has read; 0 if he has not begun.
+    /// The seq of the last reply that the reader has read, or 0 if none.
     pub read: Seq,
     pub unread: u64,
 }
@@ -337,11 +339,11 @@ fn shown<V: View + ?Sized>(
     })
 }
 
-/// The threads of a room, those with the newest answers first. For whoever may read it.
+/// Lists the threads of a room, those with the newest replies first. For anyone who may read the room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListThreads {
     pub room: String,
-    /// The last seq of the last thread that was listed.
+    /// The `last_seq` of the last thread on the previous page.
     pub after: Option<Seq>,
     pub limit: u32,
 }
@@ -379,7 +381,7 @@ impl Ask for ListThreads {
     }
 }
 
-/// One thread and a page of its answers, oldest first. For whoever may read the room.
+/// Reads one thread and a page of its replies, oldest first. For anyone who may read the room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetThread {
     pub room: String,
@@ -428,7 +430,8 @@ impl Ask for GetThread {
     }
 }
 
-/// How many answers a message of a page has in its thread, and the last of them. None: there is no thread.
+/// Returns the number of replies in the thread of a message on a page, and the seq of the last one. `None` if the
+/// message has no thread.
 pub fn on_page(page: &StoredPage<'_>, seq: Seq) -> Result<Option<(u64, Seq)>, Fatal> {
     let read = Reader {
         view: page.view,

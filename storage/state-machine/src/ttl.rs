@@ -1,12 +1,12 @@
-//! How long a record, an instance of a service or a candidate lives.
+//! The time to live of a record, a service instance or an election candidate.
 
 use bincode::{Decode, Encode};
 
-/// A time to live that has begun.
+/// A running time to live: its length and its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Ttl {
     pub ttl_ms: u64,
-    /// On the replicated clock.
+    /// The expiry time, on the replicated clock.
     pub expires_ms: u64,
 }
 
@@ -22,7 +22,8 @@ impl Ttl {
         self.expires_ms <= now_ms
     }
 
-    /// What is left at a time of the replicated clock. Never more than the ttl, also on a node whose clock is behind.
+    /// Returns the time left at `now_ms` on the replicated clock. It never exceeds the ttl, even on a node whose clock
+    /// is behind.
     pub fn left_ms(self, now_ms: u64) -> u64 {
         self.expires_ms.saturating_sub(now_ms).min(self.ttl_ms)
     }

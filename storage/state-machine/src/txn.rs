@@ -1,9 +1,11 @@
-//! Transactions: conditions, and ordinary commands that are applied all or not at all.
+//! Transactions: conditions, and ordinary commands that are applied atomically.
 //!
-//! - A transaction is one command of the log, so apply takes all of it back if an operation is refused, and no read sees a part.
-//! - Each operation that changes something has a revision of its own. To feeds, the journal and the audit it looks like a
+//! - A transaction is one command in the log. If an operation is refused, apply rolls back all of them, and no read
+//!   sees a partial result.
+//! - Each operation that changes something has its own revision. In feeds, the journal and the audit it looks like a
 //!   command that was sent alone.
-//! - The envelope's key and `If-Lock` belong to the whole. The lock is checked once, before the first operation.
+//! - The envelope's idempotency key and `If-Lock` apply to the whole transaction. The lock is checked once, before the
+//!   first operation.
 
 use bincode::{Decode, Encode};
 
@@ -21,14 +23,14 @@ use crate::view::View;
 use crate::{audit, locks, names, records};
 
 pub const CONDITIONS_MAX: usize = 128;
-/// Of each branch.
+/// The maximum number of operations in each branch.
 pub const OPERATIONS_MAX: usize = 128;
 
-/// For admins and services.
+/// Runs `then` if all conditions hold, and `otherwise` if not. For admins and services.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Transact {
     pub conditions: Vec<Condition>,
-    /// What is done if all conditions hold. See [`is_allowed`].
+    /// The operations to run if all conditions hold. See [`is_allowed`].
     pub then: Vec<Command>,
     pub otherwise: Vec<Command>,
 }
@@ -36,11 +38,11 @@ pub struct Transact {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Condition {
     pub subject: Subject,
-    /// Its last change. None: it must be absent.
+    /// The revision at which the subject must have last changed. `None` if it must not exist.
     pub rev: Option<Revision>,
 }
 
-/// What a condition is about. Tags are never reused.
+/// The entity that a condition tests. Stored variant tags are never reused.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum Subject {
     Record {
@@ -57,7 +59,7 @@ pub enum Subject {
         room: String,
         seq: Seq,
     },
-    /// It counts as absent while nobody holds it.
+    /// A lock counts as absent while nobody holds it.
     Lock {
         lock: String,
     },
@@ -65,17 +67,17 @@ pub enum Subject {
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Transacted {
-    /// All conditions held, and the results are those of `then`.
+    /// True if all conditions held, so that the results are those of `then`.
     pub succeeded: bool,
-    /// One for each operation of the branch.
+    /// One result for each operation of the branch that ran.
     pub results: Vec<Response>,
-    /// The last change, or the store's revision if nothing changed.
+    /// The revision of the last change, or the store's revision if nothing changed.
     pub rev: Revision,
-    /// What an idempotency record keeps of each result. Empty without a key.
+    /// The results in the form that an idempotency record stores. Empty if the request had no key.
     kept: Vec<Decided>,
 }
 
-/// Whether a command may be an operation of a transaction. Each of these takes an idempotency key.
+/// Returns whether a command may be an operation of a transaction. All of these commands accept an idempotency key.
 pub fn is_allowed(command: &Command) -> bool {
     match command {
         Command::CreateUser(it) => it.password_hash.is_none(),
@@ -117,7 +119,7 @@ pub fn is_allowed(command: &Command) -> bool {
     }
 }
 
-/// How a refusal names an operation: `then[0]` is the first one.
+/// Returns the name of an operation in a refusal, such as `then[0]` for the first one.
 pub fn operation_name(succeeded: bool, index: usize) -> String {
     format!("{}[{index}]", if succeeded { "then" } else { "else" })
 }
@@ -143,7 +145,7 @@ impl Rules for Transact {
         context.who.check_bus()?;
         context.check_conditions(None)?;
         context.drop_conditions();
-        // A condition may find that something has expired. No later read may find it alive.
+        // Store the clock, so that no later read sees something as live that a condition found expired.
         context.keep_clock();
         let mut succeeded = true;
         for condition in &self.conditions {
@@ -174,7 +176,7 @@ impl Again for Transact {
         }
     }
 
-    /// Each operation answers as it would if it came again alone.
+    /// Answers a retry. Each operation answers as it would if it were retried alone.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<Transacted, Stop> {
         let Decided::Transacted { succeeded, kept, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
@@ -209,7 +211,8 @@ impl Subject {
 }
 
 impl Condition {
-    /// Whoever may use the bus reads every room, so a condition tells the caller nothing secret.
+    /// Returns whether the condition holds. It needs no access check, because callers that may use the bus may read
+    /// every room.
     fn holds<V: View>(&self, read: &Reader<'_, V>, now_ms: u64) -> Result<bool, Fatal> {
         let found = match &self.subject {
             Subject::Record { collection, key } => records::find(read, collection, key, now_ms)?.map(|it| it.rev),
@@ -262,17 +265,17 @@ fn check_branch(succeeded: bool, operations: &mut [Command]) -> Result<(), Rejec
     for (index, operation) in operations.iter_mut().enumerate() {
         let checked = match is_allowed(operation) {
             true => operation.check(),
-            false => Err(Rejection::new(Code::BadRequest, "a transaction cannot do this")),
+            false => Err(Rejection::new(Code::BadRequest, "not allowed in a transaction")),
         };
         checked.map_err(|wrong| within(&operation_name(succeeded, index), wrong))?;
     }
-    // So that it takes no longer than the largest batch.
+    // Limit the total, so that a transaction takes no longer than the largest batch.
     check_count("messages", messages, BATCH_MESSAGES_MAX)
 }
 
 fn check_count(what: &str, count: usize, max: usize) -> Result<(), Rejection> {
     if count > max {
-        let detail = format!("a transaction has at most {max} {what}, this one has {count}");
+        let detail = format!("a transaction may have at most {max} {what}, but this one has {count}");
         return Err(Rejection::new(Code::BadRequest, detail));
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! What somebody keeps for himself: settings, drafts, bookmarks. JSON that the store does not understand, and that nobody
-//! else reads. It goes with the user.
+//! A user's private data, such as settings, drafts and bookmarks. The values are opaque JSON that no other user can
+//! read. They are deleted with the user.
 
 use bincode::{Decode, Encode};
 
@@ -15,13 +15,13 @@ use crate::version::USER_DATA;
 use crate::view::View;
 use crate::{attributes, names};
 
-/// Of one user.
+/// The maximum number of keys per user.
 pub const KEYS_MAX: usize = 100;
 pub const VALUE_BYTES_MAX: usize = 64 << 10;
-/// Of all values of one user together.
+/// The maximum total size of one user's values.
 pub const BYTES_MAX: u64 = 1 << 20;
 
-/// Which keys a user has, by name: a list of them, and their sum, take no look at the values.
+/// A user's keys, sorted by name. Listing the keys or summing their sizes does not read the values.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct DataKeysRow {
     keys: Vec<DataKey>,
@@ -31,7 +31,7 @@ pub struct DataKeysRow {
 pub struct DataKey {
     pub key: String,
     pub bytes: u64,
-    /// The last change of the value.
+    /// The revision of the last change to the value.
     pub rev: Revision,
 }
 
@@ -41,15 +41,15 @@ pub struct DataRow {
     value: String,
 }
 
-/// Keeps a value of the caller, or deletes it.
+/// Stores or deletes one of the caller's values.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutData {
     pub key: String,
-    /// JSON as text, not null. None: the key is deleted.
+    /// JSON as text, other than null. `None` deletes the key.
     pub value: Option<String>,
 }
 
-/// What a value may be.
+/// Checks that a value is JSON other than null, and within the size limit.
 pub fn check_value(value: &str) -> Result<(), Rejection> {
     canonical(value).map(drop)
 }
@@ -58,7 +58,7 @@ pub(crate) fn canonical(value: &str) -> Result<String, Rejection> {
     let value = attributes::canonical_value(value)
         .map_err(|reason| Rejection::new(Code::BadRequest, format!("value: {reason}")))?;
     if value.len() > VALUE_BYTES_MAX {
-        let detail = format!("a value has at most {VALUE_BYTES_MAX} bytes, this has {}", value.len());
+        let detail = format!("value must be at most {VALUE_BYTES_MAX} bytes, not {}", value.len());
         return Err(Rejection::new(Code::TooLarge, detail));
     }
     Ok(value)
@@ -91,7 +91,7 @@ impl Rules for PutData {
         let data = at::Data { user, key: &key };
         match (place, &value) {
             (place, None) => {
-                row.keys.remove(place.expect("else there is nothing to delete"));
+                row.keys.remove(place.expect("deleting a missing key was refused above"));
                 context.delete(data);
             }
             (place, Some(value)) => {
@@ -125,7 +125,7 @@ impl Rules for PutData {
     }
 }
 
-/// The caller's keys, by name.
+/// Lists the caller's keys, ordered by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListData;
 
@@ -145,7 +145,7 @@ impl Ask for ListData {
     }
 }
 
-/// A value of the caller.
+/// Reads one of the caller's values.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetData {
     pub key: String,
@@ -190,7 +190,7 @@ mod tests {
     use crate::keys::Place;
     use crate::rows::Row;
 
-    /// Stored bytes stay as they are.
+    /// The stored encoding must never change.
     #[test]
     fn golden() {
         let hex = |bytes: Vec<u8>| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();

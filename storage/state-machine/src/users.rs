@@ -1,10 +1,10 @@
-//! Users. Admins and root make them; a user may change and delete himself.
+//! User accounts. Admins and root create them, and users may change or delete their own.
 //!
-//! The name `root` counts as taken. A deleted user's name can be used again, by a new user with a
-//! new id: memberships go with the deleted one, and client ids and idempotency keys are looked up
-//! by id. His messages keep his name. His sessions go with him, and with his password.
+//! The name `root` counts as taken. A deleted user's name can be reused by a new user, who gets a new id and inherits
+//! nothing: memberships are deleted with the old user, and client ids and idempotency keys are looked up by id. A
+//! deleted user's messages keep the sender's name. Sessions end when their user is deleted or the password changes.
 //!
-//! Who takes another name keeps the one that he had: it leads to him, and nobody else gets it while he is there.
+//! A renamed user keeps the old name as an alias. Nobody else can take it until the user is deleted.
 
 use bincode::{Decode, Encode};
 
@@ -27,10 +27,11 @@ use crate::version::{ALL_ROOMS_NAMED, ROLES_NAMES, VERSION_FIRST};
 use crate::view::View;
 use crate::{attributes, fields, files, identities, invitations, keys, members, names, new_password, push};
 
-/// A refusal is kept for a day under its idempotency key, so it names a bounded number of rooms.
+/// The maximum number of rooms that a refusal names. It is bounded because an idempotency record stores the refusal for
+/// a day.
 const ROOMS_NAMED_MAX: usize = 20;
 
-/// Names that somebody had before: nobody else can take them.
+/// The maximum number of former names per user. It is bounded because nobody else can take them.
 const FORMER_NAMES_MAX: usize = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -99,9 +100,9 @@ pub struct UpdateUser {
     pub password_hash: Patch<String>,
     /// A merge patch for the attributes: `Set` holds a JSON object as text that is merged in.
     pub attributes: Patch<String>,
-    /// For admins.
+    /// Only admins may change the role.
     pub role: Since<4, Option<UserRole>>,
-    /// Another name.
+    /// A new name for the user.
     pub name: Since<4, Option<String>>,
     pub avatar: Since<4, Patch<String>>,
 }
@@ -109,7 +110,7 @@ pub struct UpdateUser {
 impl Rules for UpdateUser {
     const TRAITS: Traits = Traits {
         since: VERSION_FIRST,
-        // Another name is written into all of his memberships.
+        // A rename rewrites all of the user's memberships.
         long: true,
         frees_space: false,
     };
@@ -137,7 +138,7 @@ impl Again for UpdateUser {
         }
     }
 
-    /// As the user is now: what he was is not kept.
+    /// Answers a retry with the user's current state, because the original answer is not stored.
     fn again<V: View>(&self, kept: Decided, now: &mut Replay<'_, V>) -> Result<User, Stop> {
         let Decided::UserUpdated { id, rev } = kept else {
             return Err(Refusal::KeyUsed.into());
@@ -192,7 +193,7 @@ impl Ask for GetUser {
     }
 }
 
-/// By name.
+/// Lists all users, ordered by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListUsers {
     pub after: Option<String>,
@@ -229,7 +230,7 @@ impl Ask for ListUsers {
     }
 }
 
-/// Users by name or by id: those that there are, each once.
+/// Looks up users by name or by id. Skips unknown users and duplicates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FindUsers {
     pub names: Vec<String>,
@@ -245,7 +246,7 @@ impl Ask for FindUsers {
 
     fn check(&self) -> Result<(), Rejection> {
         if self.names.len() + self.ids.len() > USERS_FOUND_MAX {
-            let detail = format!("at most {USERS_FOUND_MAX} users can be named at once");
+            let detail = format!("at most {USERS_FOUND_MAX} users can be looked up at once");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         self.names.iter().try_for_each(|name| names::check("name", name))
@@ -269,7 +270,7 @@ impl Ask for FindUsers {
     }
 }
 
-/// A user as the caller sees him: of others, everything but the e-mail address.
+/// Renders a user for the caller. Only that user and admins see the e-mail address.
 fn shown(row: UserRow, id: UserId, who: &Who) -> User {
     let mut user = row.entity(id);
     if !who.is_admin() && who.id != id {
@@ -278,18 +279,18 @@ fn shown(row: UserRow, id: UserId, who: &Who) -> User {
     user
 }
 
-/// Who asks.
+/// The identity of the caller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Me {
     /// A user's name, or `root`.
     pub user: String,
     pub id: UserId,
-    /// The session that he asks with.
+    /// The session of the current request.
     pub session: Option<Revision>,
     pub role: UserRole,
 }
 
-/// Who the caller is: a session says it by its token only.
+/// Asks who the caller is, which a client cannot tell from a session token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct WhoAmI;
 
@@ -314,8 +315,8 @@ impl Ask for WhoAmI {
     }
 }
 
-/// The hash that a user's password is verified against, to sign him in. None: he cannot sign in. No user and a user without
-/// a password are answered alike. For root: the node itself.
+/// Reads a user's password hash for a sign-in. The answer is `None` both for an unknown user and for a user without a
+/// password. Root only: the node asks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetPasswordHash {
     pub user: String,
@@ -343,7 +344,7 @@ impl Ask for GetPasswordHash {
     }
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn create<V: View>(context: &mut Context<'_, V>, command: CreateUser) -> Result<Done<User>, Stop> {
     let CreateUser {
@@ -391,7 +392,7 @@ fn add<V: View>(context: &mut Context<'_, V>, row: &UserRow) -> UserId {
     id
 }
 
-/// What a user is made of whom somebody else knows already.
+/// The profile of a user who is created at their first sign-in through an external identity provider.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct NewUser {
     pub user: String,
@@ -407,7 +408,7 @@ impl NewUser {
     }
 }
 
-/// The name must be free.
+/// Creates a user without a password. The name must not be taken.
 pub(crate) fn make<V: View>(context: &mut Context<'_, V>, new: NewUser) -> Named {
     let NewUser {
         user: name,
@@ -465,7 +466,7 @@ fn update<V: View>(context: &mut Context<'_, V>, command: UpdateUser) -> Result<
     }
     patch(&mut row.email, email);
     patch(&mut row.avatar.0, avatar);
-    // Who is locked out may have signed in without a password.
+    // Removing the password always ends the user's sessions, even those of a user who never had a password.
     let locked_out = version >= ROLES_NAMES && password_hash == Patch::Remove;
     patch(&mut row.password_hash, password_hash);
     if let Some(role) = role {
@@ -501,7 +502,7 @@ fn give_role<V: View>(context: &mut Context<'_, V>, user: UserId, now: &UserRow,
     Ok(())
 }
 
-/// Writes down whose name it is.
+/// Writes the row that maps the user's current name to their id and role.
 fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) {
     let UserRow { name, role, .. } = row;
     let former = Since(false);
@@ -513,13 +514,13 @@ fn put_name<V: View>(context: &mut Context<'_, V>, user: UserId, row: &UserRow) 
     context.put(at::UserName { name }, &named);
 }
 
-/// All but the user's own row, and the new name's.
+/// Renames a user. The calling code must write the user's own row and the row for the new name.
 fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &str) -> Result<(), Stop> {
     let taken = context.read().user_named(to)?;
     if to == names::ROOT || taken.as_ref().is_some_and(|taken| taken.id != user) {
         return Err(Refusal::UserExists { user: to.to_owned() }.into());
     }
-    // His own again.
+    // The user is taking back one of their former names.
     if taken.is_some() {
         context.delete(at::FormerName { user, name: to });
     }
@@ -542,7 +543,7 @@ fn rename<V: View>(context: &mut Context<'_, V>, user: UserId, from: &str, to: &
     Ok(())
 }
 
-/// The rooms that the user is in, if they are not more than one command may write to.
+/// Returns the rooms that the user is in. Refuses if there are more than one command may write to.
 fn memberships<V: View>(
     context: &Context<'_, V>,
     user: UserId,
@@ -569,7 +570,7 @@ fn memberships<V: View>(
     Ok(rooms)
 }
 
-/// Who would leave the store without an admin is refused. Root may do it, who can make another one.
+/// Refuses to remove the last admin. Root may do so, because it can appoint another one.
 fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Result<(), Stop> {
     if context.who.is_root() || user.role.0 != UserRole::Admin {
         return Ok(());
@@ -584,8 +585,8 @@ fn check_not_last_admin<V: View>(context: &Context<'_, V>, user: &UserRow) -> Re
     }
 }
 
-/// Deletes the user and ends his memberships and sessions. Refused (409) while he is the last owner of a room
-/// that is not direct, or in more rooms than one command may leave.
+/// Deletes the user and ends their memberships and sessions. Refuses (409) if the user is the last owner of a room that
+/// is not direct, or is in more rooms than one command may write to.
 fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Deleted>, Stop> {
     let (id, row) = allowed(context, name)?;
     context.check_conditions(Some(row.rev))?;
@@ -593,7 +594,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
     let name = row.name.as_str();
     let mut owned = Vec::new();
     for (room_name, RoomNameRow { room, kind, .. }) in memberships(context, id, name)? {
-        // A direct room lives on with one member, even if it was made by the other.
+        // A direct room remains with one member, even if the deleted user was its only owner.
         let may_be_last = kind == RoomKind::Direct;
         match members::end(context, room, &room_name, name, may_be_last) {
             Err(Stop::Refused(Refusal::LastOwner { room, .. })) if context.version >= ALL_ROOMS_NAMED => {
@@ -645,7 +646,7 @@ fn delete<V: View>(context: &mut Context<'_, V>, name: &str) -> Result<Done<Dele
     Ok(Done::new(Deleted))
 }
 
-/// The user that the path names, if the caller is he, or an admin.
+/// Returns the named user, if the caller is that user or an admin.
 pub(crate) fn allowed<V: View>(context: &Context<'_, V>, name: &str) -> Result<(UserId, UserRow), Stop> {
     let Named { id, .. } = context.read().user_in_path(name)?;
     if !context.who.is_admin() && context.who.id != id {
@@ -662,7 +663,7 @@ pub(crate) fn patch<T>(field: &mut Option<T>, patch: Patch<T>) {
     }
 }
 
-/// Merges into the attributes. What becomes too large is refused (422): the patch alone was not.
+/// Merges a patch into the attributes. Refuses (422) if the result is too large, although the patch alone was not.
 pub(crate) fn patch_attributes(field: &mut Option<String>, patch: Patch<String>) -> Result<(), Stop> {
     match patch {
         Patch::Keep => {}

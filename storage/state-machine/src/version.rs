@@ -1,24 +1,24 @@
 //! The cluster version: which commands, fields and rules the nodes of a cluster may use.
 //!
-//! A rolling upgrade runs nodes of two builds side by side, and both must make the same state of the same
-//! log. So what a build brings that older ones do not know stays unused until the state itself says that
-//! all nodes know it: the version is a row of the state, raised by a command ([`crate::Command::RaiseVersion`])
-//! that the leader proposes once every member's build supports the next version. It never goes down.
+//! A rolling upgrade runs nodes of two builds side by side, and both must compute the same state from the same log. So
+//! a new build's features stay unused until the state says that all nodes support them. The version is a row of the
+//! state. The leader raises it with a command ([`crate::Command::RaiseVersion`]) once every member's build supports the
+//! next version. It never decreases.
 //!
-//! | version | brings |
+//! | version | adds |
 //! |---|---|
 //! | 1 | everything that is not listed below |
-//! | 2 | a member of the Raft cluster may take the place of another in one change (`replaces`), and membership entries say so |
+//! | 2 | a member of the Raft cluster may replace another in one change (`replaces`), and membership entries say so |
 //! | 3 | locks, sessions, edited and redacted messages |
-//! | 4 | the journal; idempotency records keep why something was refused, not the words; a message's thread, a muted membership; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; data that users keep for themselves; admins, who sign others in and let them set new passwords; other names, avatars; what feeds tell of one user alone; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
+//! | 4 | the journal; idempotency records store the kind of a refusal, not its text; a message's thread; muted memberships; `If-Match` with `*` or a list; pins and reactions; ending one of several sessions; private user data; admins, who can sign other users in and issue password reset tokens; renaming users; avatars; private events in feeds; receipts, mentions and threads; bans, invitations, blocked users, direct rooms of a pair, retention; files; identities; the audit; notifications; the bus; `https://` in client URLs |
 //! | 5 | an index of the journal by kind of change; an index of mentions by thread |
 //!
-//! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and ask for the version:
-//! - a command: in its [`Traits`];
-//! - a rule: compare the constant with the version that apply holds for each command;
-//! - a field of a row, a command or an outcome: [`crate::codec::Since`].
+//! To change what is stored, raise [`VERSION_MAX`], add a line above and a constant below, and require that version:
+//! - for a command, in its [`Traits`];
+//! - for a rule, by comparing the constant with the version in the command's context;
+//! - for a field of a row, a command or an outcome, with [`crate::codec::Since`].
 //!
-//! The recorded log (`tests/rules/recorded.rs`) fails when a change reaches an older version.
+//! The recorded log (`tests/rules/recorded.rs`) fails if a change affects the state of an older version.
 
 use bincode::{Decode, Encode};
 
@@ -33,25 +33,26 @@ use crate::{changes, codec};
 
 /// The oldest cluster version that this build can be part of.
 pub const VERSION_MIN: u32 = 1;
-/// The newest.
+/// The newest cluster version that this build supports.
 pub const VERSION_MAX: u32 = 5;
 
-/// Of a state that has never been raised.
+/// The version of a state whose version has never been raised.
 pub const VERSION_FIRST: u32 = 1;
-/// From this version on a member may take the place of another in one change of the membership.
+/// From this version on, one node may replace another in a single membership change.
 pub const REPLACES: u32 = 2;
 
 /// From this version on there are locks, sessions, edited and redacted messages.
 pub const LOCKS_SESSIONS_EDITS: u32 = 3;
 
-/// From this version on an idempotency record keeps why something was refused, and not the words.
+/// From this version on, an idempotency record stores the kind of a refusal instead of its text.
 pub(crate) const REFUSALS_BY_KIND: u32 = 4;
-/// From this version on a user who cannot be deleted learns of all rooms that stand in the way.
+/// From this version on, the refusal to delete a user lists the rooms of which the user is the last owner, not only the
+/// first.
 pub(crate) const ALL_ROOMS_NAMED: u32 = 4;
 /// From this version on there is a journal.
 pub const JOURNAL: u32 = 4;
 
-/// From this version on messages have reactions, and rooms pins.
+/// From this version on, messages can have reactions and can be pinned.
 pub(crate) const PINS_REACTIONS: u32 = 4;
 
 /// From this version on a session can be ended from another one.
@@ -60,19 +61,19 @@ pub(crate) const SESSIONS_NAMED: u32 = 4;
 /// From this version on there are files.
 pub const FILES: u32 = 4;
 
-/// From this version on users keep data for themselves.
+/// From this version on, users can store private data.
 pub(crate) const USER_DATA: u32 = 4;
 
-/// From this version on users have devices, and are notified there.
+/// From this version on, users can register devices for push notifications.
 pub(crate) const NOTIFICATIONS: u32 = 4;
 
 /// From this version on users have roles, avatars and former names.
 pub(crate) const ROLES_NAMES: u32 = 4;
 
-/// From this version on admins let users set a new password.
+/// From this version on, admins can issue password reset tokens.
 pub(crate) const PASSWORD_TOKENS: u32 = 4;
 
-/// From this version on a user can follow all that concerns him.
+/// From this version on, each user has a feed of the events of all their rooms.
 pub(crate) const FEEDS: u32 = 4;
 
 /// From this version on there are receipts, mentions and threads.
@@ -87,10 +88,10 @@ pub const BUS: u32 = 4;
 /// From this version on there is an audit.
 pub const AUDIT: u32 = 4;
 
-/// From this version on other systems sign users in.
+/// From this version on, users can sign in through external identity providers.
 pub(crate) const IDENTITIES: u32 = 4;
 
-/// From this version on the addresses at which clients find nodes may begin with `https://`: older builds refuse them.
+/// From this version on, the client URLs of nodes may begin with `https://`. Older builds refuse such URLs.
 pub const ENCRYPTED_URLS: u32 = 4;
 
 /// From this version on a node may keep its log in a format that older builds do not know.
@@ -99,12 +100,13 @@ pub const LOG_IN_SEGMENTS: u32 = 4;
 /// From this version on the journal has an index by kind of change.
 pub(crate) const KIND_INDEX: u32 = 5;
 
-/// From this version on the mentions in answers have an index by thread.
+/// From this version on, mentions in thread replies have an index by thread.
 pub(crate) const THREAD_MENTIONS: u32 = 5;
 
 const _: () = assert!(VERSION_FIRST <= VERSION_MAX && VERSION_MIN <= VERSION_MAX);
 
-/// The cluster version that a node asks for before it proposes an envelope: an older build could not read it.
+/// Returns the cluster version that an envelope needs. A node checks it before proposing, because an older build could
+/// not decode the envelope.
 pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
     let fields = codec::form(encoded).map_or(VERSION_FIRST, u32::from);
     let caller = match envelope.caller {
@@ -114,8 +116,8 @@ pub fn needed_by(envelope: &Envelope, encoded: &[u8]) -> u32 {
     caller.max(fields).max(envelope.command.traits().since)
 }
 
-/// Raises the cluster version to whatever is higher, known to this build or not: a node whose build cannot follow ends by
-/// itself. For root: it is the leader that proposes it.
+/// Raises the cluster version to any higher number, even one that this build does not know. A node whose build does not
+/// support the new version exits. Root only: the leader proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RaiseVersion {
     pub to: u32,
@@ -128,7 +130,7 @@ impl Rules for RaiseVersion {
         frees_space: false,
     };
 
-    /// Whether it goes up is a question to the state.
+    /// Accepts every command, because only the state shows whether `to` is higher.
     fn check(&mut self) -> Result<(), Rejection> {
         Ok(())
     }
@@ -202,7 +204,7 @@ mod tests {
         assert!(refused.detail.contains("needs cluster version 3"), "{refused:?}");
         assert!(memory.is_empty());
         run(&mut memory, RaiseVersion { to: 3 }).response.unwrap();
-        // It is applied now: there is no such room.
+        // At version 3 the command runs, and finds that the room does not exist.
         assert_eq!(run(&mut memory, gated()).response.unwrap_err().code, Code::NotFound);
     }
 }

@@ -1,5 +1,5 @@
-//! The keys and values that apply reads and writes, wherever they lie: RocksDB, memory, or a
-//! snapshot of either; and [`Overlay`], the writes of one entry on top of them.
+//! The key-value interface that apply reads from, whether the data is in RocksDB, in memory, or in a snapshot of
+//! either. [`Overlay`] holds the writes of one entry on top of such a view.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,16 +13,16 @@ use crate::row_cache::RowCache;
 /// A key and its value.
 pub type Pair = (Vec<u8>, Vec<u8>);
 
-/// What is done with a pair where it lies, without a copy of it. An error ends the visit, and is what the visit
-/// ends with.
+/// A callback that borrows each key and value without copying them. If it fails, the visit stops and returns that
+/// error.
 pub type Visitor<'a> = dyn FnMut(&[u8], &[u8]) -> Result<(), Fatal> + 'a;
 
 /// A read-only, consistent view of the state.
 pub trait View {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal>;
 
-    /// Shows the value to `look`, where it lies. False: there is none. `look` must not ask the view for anything: it may be in
-    /// the midst of its own.
+    /// Calls `look` with the borrowed value, and returns false if the key does not exist. `look` must not read from the
+    /// view, which may be locked or borrowed during the call.
     fn look(&self, key: &[u8], look: &mut dyn FnMut(&[u8]) -> Result<(), Fatal>) -> Result<bool, Fatal> {
         match self.get(key)? {
             Some(value) => look(&value).map(|()| true),
@@ -30,10 +30,10 @@ pub trait View {
         }
     }
 
-    /// Shows at most `limit` pairs with `from <= key < to` to `visit`, ascending, or descending when `reverse`.
+    /// Calls `visit` for at most `limit` pairs with `from <= key < to`, in ascending order, or descending if `reverse`.
     fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal>;
 
-    /// The same pairs, copied.
+    /// Like `visit`, but returns copies of the pairs.
     fn scan(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize) -> Result<Vec<Pair>, Fatal> {
         let mut pairs = Vec::new();
         self.visit(from, to, reverse, limit, &mut |key, value| {
@@ -95,22 +95,22 @@ pub enum Change {
 /// A view with writes on top. Apply reads what earlier commands of the same entry wrote, and a
 /// refused command is rolled back to its savepoint.
 ///
-/// Invariant: `writes` holds the last write of each key, and no deletion that a range covers; a
-/// write older than a range that covers it is dropped. So the ranges can be written first.
+/// Invariant: `writes` holds the last write of each key, and no deletion that a range covers. A range deletion drops
+/// the earlier writes that it covers. So the range deletions can be written first.
 #[derive(Debug)]
 pub struct Overlay<V> {
     base: V,
-    /// None: deleted.
+    /// The written values. `None` marks a deleted key.
     writes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
-    /// Ranges of the base that are deleted, from (included) to (excluded). They do not overlap.
+    /// The deleted ranges of the base, as start (inclusive) and end (exclusive). They do not overlap.
     ranges: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// How to take back what was written since the outermost open savepoint, newest last.
+    /// The undo log of all writes since the outermost open savepoint, newest last.
     undo: Vec<Undo>,
-    /// How many savepoints are open. Without any, nothing is noted in `undo`.
+    /// The number of open savepoints. While it is 0, nothing is recorded in `undo`.
     open: usize,
-    /// What the base answered. Never stale, because the base does not change.
+    /// Cached reads from the base. Never stale, because the base does not change.
     cache: RefCell<RowCache>,
-    /// The revision that receipts of the present entry have together.
+    /// The revision that consecutive receipts in the current log entry share.
     shared: Option<Revision>,
 }
 
@@ -121,15 +121,15 @@ enum Undo {
         key: Vec<u8>,
         previous: Option<Option<Vec<u8>>>,
     },
-    /// `from` is the range that came, `replaced` those that it swallowed.
+    /// `from` is the start of the added range, and `replaced` holds the ranges that were merged into it.
     Range {
         from: Vec<u8>,
         replaced: Vec<(Vec<u8>, Vec<u8>)>,
     },
 }
 
-/// Where to roll back to. Savepoints end in the reverse order of their making; the end of one ends
-/// those inside it.
+/// A point to roll back to. Savepoints end in the reverse order of their creation, and ending one also ends those
+/// nested in it.
 #[derive(Debug)]
 #[must_use = "end it with rollback or release"]
 pub struct Savepoint {
@@ -142,7 +142,7 @@ impl<V: View> Overlay<V> {
         Self::with_cache(base, RowCache::default())
     }
 
-    /// With what is known of the base already.
+    /// Creates an overlay with an existing cache of the base's rows.
     pub fn with_cache(base: V, cache: RowCache) -> Self {
         Self {
             base,
@@ -155,7 +155,7 @@ impl<V: View> Overlay<V> {
         }
     }
 
-    /// See [`crate::apply`].
+    /// Returns the revision that consecutive receipts share: see [`crate::apply`].
     pub(crate) fn shared(&self) -> Option<Revision> {
         self.shared
     }
@@ -164,7 +164,8 @@ impl<V: View> Overlay<V> {
         self.shared = Some(revision);
     }
 
-    /// All nodes must do the same, however many entries they write at once.
+    /// Resets the shared revision at the end of a log entry, so that the state does not depend on how many entries a
+    /// node writes at once.
     pub(crate) fn end_entry(&mut self) {
         self.shared = None;
     }
@@ -210,7 +211,7 @@ impl<V: View> Overlay<V> {
         }
     }
 
-    /// Like `get`, without remembering the base's answer: for rows that are read once.
+    /// Like `get`, but bypasses the cache. Use it for rows that are read once.
     pub fn get_once(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fatal> {
         match self.written(key) {
             Some(value) => Ok(value.clone()),
@@ -227,7 +228,7 @@ impl<V: View> Overlay<V> {
         savepoint
     }
 
-    /// Takes back all that was written since the savepoint.
+    /// Undoes all writes since the savepoint.
     pub fn rollback(&mut self, savepoint: Savepoint) {
         assert!(savepoint.outer < self.open, "the savepoint has ended");
         for undo in self.undo.drain(savepoint.undo..).rev() {
@@ -250,8 +251,7 @@ impl<V: View> Overlay<V> {
         self.open = savepoint.outer;
     }
 
-    /// Keeps what was written since the savepoint. Inside an outer savepoint it can still be
-    /// taken back by that one.
+    /// Keeps the writes since the savepoint. Rolling back an outer savepoint still undoes them.
     pub fn release(&mut self, savepoint: Savepoint) {
         assert!(savepoint.outer < self.open, "the savepoint has ended");
         self.open = savepoint.outer;
@@ -260,18 +260,18 @@ impl<V: View> Overlay<V> {
         }
     }
 
-    /// Nothing was written.
+    /// Returns whether nothing has been written.
     pub fn is_clean(&self) -> bool {
         self.writes.is_empty() && self.ranges.is_empty()
     }
 
-    /// The changes to write, in order, as one atomic batch: the ranges first, then one change for
-    /// each key that was written, in key order.
+    /// Returns the changes to write, in order, as one atomic batch: the range deletions first, then one change for each
+    /// written key, in key order.
     pub fn into_changes(self) -> Vec<Change> {
         self.into_changes_and_cache().0
     }
 
-    /// The same, and what is known of the base after they are written.
+    /// Like `into_changes`, but also returns the cache, updated to the state after these changes.
     pub fn into_changes_and_cache(self) -> (Vec<Change>, RowCache) {
         let ranges = self
             .ranges
@@ -287,7 +287,7 @@ impl<V: View> Overlay<V> {
         (changes, cache)
     }
 
-    /// Sets what `writes` holds for the key (None: nothing) and notes how to take it back.
+    /// Sets the key's entry in `writes`, or removes the entry if `value` is `None`, and records how to undo that.
     fn write(&mut self, key: Vec<u8>, value: Option<Option<Vec<u8>>>) {
         let noted = (self.open > 0).then(|| key.clone());
         let previous = match value {
@@ -297,7 +297,7 @@ impl<V: View> Overlay<V> {
         self.undo.extend(noted.map(|key| Undo::Write { key, previous }));
     }
 
-    /// What was written for the key: a value, or its deletion. None: ask the base.
+    /// Returns the value or the deletion that the overlay holds for the key. `None` if the base must be read.
     fn written(&self, key: &[u8]) -> Option<&Option<Vec<u8>>> {
         match self.writes.get(key) {
             Some(value) => Some(value),
@@ -341,7 +341,7 @@ impl<V: View> View for Overlay<V> {
         show(&value)
     }
 
-    /// Apply reads few pairs, and keeps them: they are merged as copies.
+    /// Copies the pairs through `scan`. That is cheap enough, because apply reads few pairs and keeps them anyway.
     fn visit(&self, from: &[u8], to: &[u8], reverse: bool, limit: usize, visit: &mut Visitor<'_>) -> Result<(), Fatal> {
         let pairs = self.scan(from, to, reverse, limit)?;
         pairs.iter().try_for_each(|(key, value)| visit(key, value))
@@ -374,8 +374,8 @@ impl<V: View> View for Overlay<V> {
             let Some((last, _)) = chunk.last() else { break };
             let exhausted = chunk.len() < wanted;
             read += chunk.len();
-            // Continue behind the last key, and behind the deleted range that it lies in, so that
-            // the scan does not wade through the dead.
+            // Continue after the last key. If that key is in a deleted range, skip the rest of the range instead of
+            // scanning its hidden rows.
             let range = self.covering_range(last);
             match (reverse, range) {
                 (false, None) => from = successor(last),
@@ -396,7 +396,7 @@ impl<V: View> View for Overlay<V> {
     }
 }
 
-/// A key and what was written for it; none is its deletion.
+/// A key and its written value. `None` marks a deletion.
 type Written<'a> = (&'a Vec<u8>, &'a Option<Vec<u8>>);
 
 /// Merges the base's pairs with the written ones, in the order of the scan.
@@ -448,7 +448,7 @@ fn span<'a>(from: &'a [u8], to: &'a [u8]) -> (Bound<&'a [u8]>, Bound<&'a [u8]>) 
     (Bound::Included(from), Bound::Excluded(to))
 }
 
-/// The smallest key above this one.
+/// Returns the smallest key that is greater than this one.
 pub fn successor(key: &[u8]) -> Vec<u8> {
     let mut next = Vec::with_capacity(key.len() + 1);
     next.extend_from_slice(key);

@@ -1,4 +1,4 @@
-//! Who waits for a lock, and how he comes to wait no more.
+//! Lock waiters: retries of a waiting request, and the ways in which a wait ends without a grant.
 
 use std::collections::BTreeSet;
 
@@ -18,14 +18,14 @@ use crate::rows::{Decided, HolderRow, HomeWaiterRow, LockRow, Row, WaiterRow};
 use crate::version::LOCKS_SESSIONS_EDITS;
 use crate::view::{Pair, View, successor};
 
-/// Whoever asked under this id is gone: he no longer waits, and gives back what he has been granted
-/// without hearing of it. For root: the node at which he waited. Nothing, if somebody else has asked under the same key
-/// since, or if it was over anyway.
+/// Cancels the lock request with this waiter id because its client has disconnected. The request stops waiting, or
+/// releases a grant that the client never received. Does nothing if the request was retried under the same idempotency
+/// key, or has already ended. Root only: the node that handled the request proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AbandonLock {
     pub lock: String,
     pub waiter: WaiterId,
-    /// Since when he waits, if the node has heard that: then he need not be looked for.
+    /// The revision at which the wait began, if the node knows it. It saves a search through the waiters.
     pub since: Option<Revision>,
 }
 
@@ -45,8 +45,8 @@ impl Rules for AbandonLock {
     }
 }
 
-/// Those who waited at this node, except at this run of it, wait no more: a bounded number. For root: the leader, when
-/// the node is gone, and the node itself when it is back.
+/// Removes a bounded number of the waiters that came through `node`, except those of the run `except`. Root only: the
+/// leader proposes it when the node is gone, and the node itself after a restart.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DropWaiters {
     pub node: u64,
@@ -69,7 +69,7 @@ impl Rules for DropWaiters {
     }
 }
 
-/// The time of somebody who waits is over. He may have been served, or have left, in the same sweep.
+/// Removes a waiter whose deadline has passed. The same sweep may already have granted or removed it.
 pub(crate) fn expire_waiter<V: View>(context: &mut Context<'_, V>, id: LockId, since: Revision) -> Result<(), Stop> {
     let Some(waiter) = context.read().row(at::Waiter { lock: id, since })? else {
         return Ok(());
@@ -86,15 +86,16 @@ impl WaiterRow {
     }
 }
 
-/// No request has this id: they are drawn by chance from 128 bits.
+/// An id that no request has, because real ids are random 128-bit numbers.
 const NOBODY: WaiterId = WaiterId(0);
 
-/// The request comes again under its key while it waits, perhaps at another node.
+/// Handles a retry, under the same idempotency key, of a request that is still waiting. The retry may come through
+/// another node.
 ///
-/// The order in which two attempts come to the log is not that in which they were made: the first may have lain in a node
-/// that was paused, whose connection its owner has long left. If the going of either could end what was granted, it
-/// would end what the other was told. So neither can; what nobody gives back ends by its ttl, and who waits for nobody by
-/// his deadline, or with his node.
+/// Two attempts can reach the log in either order: the first may be delayed in a paused node until long after the
+/// client has left that connection. If closing either connection released the grant, the client could lose a lock that
+/// it had received on the other one. So neither connection releases it. An unreleased lock expires with its ttl, and an
+/// orphaned waiter is removed at its deadline or when its node is gone.
 pub(super) fn wait_again<V: View>(
     now: &mut Replay<'_, V>,
     lock: LockId,
@@ -116,7 +117,7 @@ pub(super) fn wait_again<V: View>(
     Ok(())
 }
 
-/// The same after it was granted.
+/// Like `wait_again`, for a retry of a request that has already been granted.
 pub(super) fn hold_again<V: View>(
     now: &mut Replay<'_, V>,
     token: FencingToken,
@@ -135,12 +136,12 @@ pub(super) fn hold_again<V: View>(
     Ok(())
 }
 
-/// Whose going away ends it, after both have asked.
+/// Returns the waiter id that may abandon the request after a retry: `NOBODY` if the two attempts differ.
 fn of_either(before: WaiterId, now: WaiterId) -> WaiterId {
     if before == now { now } else { NOBODY }
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Result<Done<Swept>, Stop> {
     let AbandonLock {
@@ -166,7 +167,8 @@ fn abandon<V: View>(context: &mut Context<'_, V>, command: &AbandonLock) -> Resu
         save(context, id, row)?;
         return Ok(done);
     }
-    // Many connections may close at once: each of these costs one row, not a walk over all who wait.
+    // Many connections may close at once. With `since`, each of them costs one row read instead of a scan of all
+    // waiters.
     let waiting = match *since {
         Some(since) => context
             .read()
@@ -206,7 +208,7 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         if except == Some(run) {
             continue;
         }
-        // It does not stop inside the queue of a shared lock, whose rest would be served below.
+        // Never stop in the middle of a shared lock's queue, or the remaining waiters would be granted the lock below.
         if dropped >= TICK_SWEPT_MAX && !locks.contains(&lock) {
             more = true;
             break;
@@ -220,7 +222,7 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
         }
         save(context, lock, row)?;
     }
-    // Only now may sharers move up, or one that is to be dropped would be granted the lock.
+    // Grant shares only after the removals, so that no waiter that is to be dropped gets the lock.
     for lock in locks {
         let mut row = must_lock(context, lock)?;
         serve(context, lock, &mut row)?;
@@ -229,7 +231,7 @@ fn drop_waiters<V: View>(context: &mut Context<'_, V>, command: &DropWaiters) ->
     Ok(Done::new(Swept { more }))
 }
 
-/// A wait ends without a grant. Sharers who waited behind it may have their turn now.
+/// Ends a wait without a grant. Shared requests that were queued behind it may then be granted.
 fn give_up<V: View>(context: &mut Context<'_, V>, id: LockId, since: Revision, waiter: &WaiterRow) -> Result<(), Stop> {
     let mut row = must_lock(context, id)?;
     leave(context, id, &mut row, since, waiter)?;
@@ -237,7 +239,7 @@ fn give_up<V: View>(context: &mut Context<'_, V>, id: LockId, since: Revision, w
     save(context, id, row)
 }
 
-/// Somebody waits no more, without having been granted anything.
+/// Removes the waiter from the queue, wakes the lock's watchers, and records a refusal under the waiter's key.
 pub(super) fn leave<V: View>(
     context: &mut Context<'_, V>,
     id: LockId,
@@ -268,7 +270,7 @@ pub(super) fn take_out<V: View>(
     row.waiters -= 1;
 }
 
-/// What is answered from now on under the key with which he asked.
+/// Stores the final result of the wait under the waiter's idempotency key, if it has one.
 pub(super) fn decide<V: View>(
     context: &mut Context<'_, V>,
     lock: LockId,
@@ -301,7 +303,7 @@ pub(super) fn put_home<V: View>(context: &mut Context<'_, V>, lock: LockId, sinc
     context.put(key, &HomeWaiterRow { run: home.run });
 }
 
-/// Who waits, first come first, at most `limit` of them.
+/// Returns up to `limit` waiters of the lock, oldest first.
 pub(super) fn waiters<V: View>(
     context: &Context<'_, V>,
     lock: LockId,

@@ -1,4 +1,4 @@
-//! The way of who was away for long: not through all that happened, but into those of his rooms that have changed.
+//! Catching up after a long absence: reads only the user's changed rooms instead of the whole journal.
 
 use std::collections::BTreeMap;
 
@@ -16,17 +16,17 @@ use crate::rows::{MemberRow, RoomTailRow, Row};
 use crate::stream::{Item, feed_items, first_message, message_items};
 use crate::view::View;
 
-/// What is read of a room at a time: mostly there is little.
+/// The number of items read from a room at a time. Most rooms have few new ones.
 const ITEMS: usize = 16;
-/// Among the rooms of a change, for what comes behind them.
+/// A bit added to the room id in a sort key, to put an event after all room events of the same change.
 const BEHIND_ROOMS: u64 = 1 << 63;
 
-/// As [`super::GetNews`], of the rooms that have changed since.
+/// Like [`super::GetNews`], but reads the given rooms, which have changed since `after`, instead of the journal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GetNewsOfRooms<'a> {
     pub user: UserId,
     pub after: Position,
-    /// The state that `rooms` is of.
+    /// The revision at which `rooms` was read.
     pub through: Revision,
     pub rooms: &'a [RoomId],
 }
@@ -66,12 +66,12 @@ impl Ask for GetNewsOfRooms<'_> {
         for room in self.rooms {
             merge.add_room(read, who, *room, after, now)?;
         }
-        // The rest of a change that he has seen in part is something too.
+        // Finishing a change that the client has partly seen also counts as progress.
         let is_more = merge.through > after.revision || merge.through == through || after.index != Position::WHOLE;
         if merge.through >= after.revision && is_more {
             return Ok(merge.into_page(through, now));
         }
-        // The next change alone is more than a page: the journal knows its parts.
+        // The next change alone exceeds a page. Read it from the journal, which can split it.
         let next = Revision(merge.through.0 + 1);
         let himself = Himself {
             user: who.id,
@@ -98,17 +98,17 @@ impl Ask for GetNewsOfRooms<'_> {
     }
 }
 
-/// The first events of all rooms, in their order.
+/// Collects the earliest events of all rooms, in order.
 struct Merge {
-    /// By change, room, and place in the change. What concerns him alone comes last in its change.
+    /// Keyed by revision, room, and index within the change. Private events come last in their change.
     kept: BTreeMap<(Revision, u64, u32), News>,
     bytes: usize,
-    /// Of no later change is everything kept.
+    /// The last revision whose events are all in `kept`.
     through: Revision,
 }
 
 impl Merge {
-    /// What does not fit goes, and with it all of its change.
+    /// Adds an event. While the page is over its limits, drops all events of the latest change.
     fn add(&mut self, key: (Revision, u64, u32), news: News) {
         if key.0 > self.through {
             return;
@@ -204,7 +204,7 @@ impl Merge {
         }
     }
 
-    /// How far others have read since, and what is unread for him.
+    /// Adds the user's unread counts, and the members' receipts that have changed since `after`.
     fn add_receipts<V: View + ?Sized>(
         &mut self,
         read: &Reader<'_, V>,
@@ -240,7 +240,7 @@ impl Merge {
         Ok(())
     }
 
-    /// False: there is no more that would be kept.
+    /// Adds a room's items. Returns false if the room has no further items that would fit the page.
     fn add_items(&mut self, room: RoomId, name: &str, items: Vec<Item>, after: Position) -> bool {
         let is_last = items.len() < ITEMS;
         let mut goes_on = !is_last;
@@ -268,7 +268,7 @@ impl Merge {
                     index: index + 1,
                     ..now
                 },
-                // Who has not seen all of the change sees it all again.
+                // A client that resumes inside this change gets the whole change again.
                 _ => Position {
                     revision: Revision(rev.0 - 1),
                     ..now

@@ -1,4 +1,4 @@
-//! How far notifications have been dealt with. A node moves the mark before it sends, so nothing is sent twice.
+//! Tracks how far notifications have been handled. A node advances the mark before it sends, so nothing is sent twice.
 
 use bincode::{Decode, Encode};
 
@@ -12,7 +12,8 @@ use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::version::NOTIFICATIONS;
 use crate::view::View;
 
-/// A place in the order of all notifications. It is finer than a revision, which may notify a whole room of a whole batch.
+/// A point in the order of all notifications. It is finer than a revision, because one revision may notify every member
+/// of a room of every message in a batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Mark {
     pub rev: Revision,
@@ -21,7 +22,7 @@ pub struct Mark {
 }
 
 impl Mark {
-    /// Behind all notifications of a revision.
+    /// Returns the mark after all notifications of a revision.
     pub fn after(rev: Revision) -> Self {
         Self::after_message(rev, Seq(u64::MAX))
     }
@@ -32,22 +33,22 @@ impl Mark {
     }
 }
 
-/// Exists while anybody has a device.
+/// The progress of notifications. The row exists while any user has a device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct NotifierRow {
     /// How many users have devices.
     users: u64,
     pub(super) claimed: Mark,
-    /// That of the last claim.
+    /// The nonce of the last claim.
     nonce: u64,
 }
 
-/// Whether any user has a device.
+/// Returns whether any user has a device.
 pub fn has_devices<V: View + ?Sized>(view: &V, space: SpaceId) -> Result<bool, Fatal> {
     Ok(Reader { view, space }.row(at::Notifier {})?.is_some())
 }
 
-/// A user has got a first device, or lost the last one.
+/// Updates the count of users with devices, after a user has added a first device or lost the last one.
 pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) -> Result<(), Fatal> {
     let mut row = context.read().row(at::Notifier {})?.unwrap_or(NotifierRow {
         users: 0,
@@ -62,13 +63,13 @@ pub(super) fn count_user<V: View>(context: &mut Context<'_, V>, has_some: bool) 
     Ok(())
 }
 
-/// Moves the mark, if it is still at `from`. The caller may then send what lies between. For root: the leader. It takes no
-/// revision, so it leaves nothing new to follow.
+/// Advances the mark to `to`, if it is still at `from`. The caller may then send the notifications in between. Root
+/// only: the leader proposes it. It takes no revision, so it adds nothing to the journal that the leader follows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ClaimDue {
     pub from: Mark,
     pub to: Mark,
-    /// Random. A node that has not heard the outcome repeats the claim, and is known by it.
+    /// A random number. If a node retries a claim whose outcome it did not receive, the nonce identifies the retry.
     pub nonce: u64,
 }
 
@@ -82,7 +83,7 @@ impl Rules for ClaimDue {
     fn check(&mut self) -> Result<(), Rejection> {
         match self.from < self.to {
             true => Ok(()),
-            false => Err(Rejection::new(Code::BadRequest, "a claim ends after it begins")),
+            false => Err(Rejection::new(Code::BadRequest, "a claim must end after it begins")),
         }
     }
 

@@ -1,5 +1,5 @@
-//! Where a user is notified. A device goes with the session that registered it, so a lost phone that is signed out from
-//! elsewhere shows no more messages.
+//! The devices on which a user is notified. A device is deleted with the session that registered it, so a lost phone
+//! that is signed out from elsewhere shows no more messages.
 
 use std::fmt;
 
@@ -19,15 +19,15 @@ use crate::rejection::{Code, Fatal, Rejection, Stop};
 use crate::version::NOTIFICATIONS;
 use crate::view::View;
 
-/// Of one user. One more is refused.
+/// The maximum number of devices per user. A further one is refused.
 pub const DEVICES_MAX: usize = 20;
 pub const URL_BYTES_MAX: usize = 2048;
 
-/// Where notifications go. Whoever knows it can send there, so `Debug` does not show it.
+/// The endpoint that receives a device's notifications. Anyone who knows it can send to it, so `Debug` hides it.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Target {
     pub url: String,
-    /// None: a web hook, which gets plain JSON.
+    /// `None` for a web hook, which gets plain JSON.
     pub keys: Option<WebPushKeys>,
 }
 
@@ -37,7 +37,7 @@ impl fmt::Debug for Target {
     }
 }
 
-/// What a browser gives to have its notifications encrypted (RFC 8291).
+/// The browser's keys for encrypting its notifications (RFC 8291).
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct WebPushKeys {
     /// A point of P-256, uncompressed.
@@ -49,15 +49,15 @@ pub struct WebPushKeys {
 pub struct Device {
     pub device: String,
     pub target: Target,
-    /// The session that registered it last. None: the caller had none.
+    /// The session that last registered the device. `None` if the caller had no session.
     pub session: Option<Revision>,
     pub created_at_ms: u64,
-    /// It hears of no earlier message.
+    /// The revision that created the device. Earlier messages do not notify it.
     pub created_rev: Revision,
     pub rev: Revision,
 }
 
-/// By name, and never empty.
+/// A user's devices, sorted by name. Never empty.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct DevicesRow {
     devices: Vec<Device>,
@@ -67,7 +67,7 @@ pub struct DevicesRow {
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutDevice {
     pub device: String,
-    /// None: it is removed.
+    /// `None` removes the device.
     pub target: Option<Target>,
 }
 
@@ -82,7 +82,7 @@ impl Rules for PutDevice {
         if let Some(target) = &self.target
             && !(1..=URL_BYTES_MAX).contains(&target.url.len())
         {
-            let detail = format!("a URL has 1 to {URL_BYTES_MAX} bytes");
+            let detail = format!("the URL must have 1 to {URL_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         names::check("device", &self.device)
@@ -129,8 +129,8 @@ impl Rules for PutDevice {
     }
 }
 
-/// Removes the user's devices with a target that is gone. One that has got another target meanwhile stays. For root: the
-/// node that sent there.
+/// Removes the user's devices that point to a dead endpoint. A device whose endpoint has changed in the meantime is
+/// kept. Root only: the node that tried to deliver proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct ForgetDevice {
     pub user: UserId,
@@ -158,7 +158,7 @@ impl Rules for ForgetDevice {
     }
 }
 
-/// The caller's devices, by name.
+/// Lists the caller's devices, ordered by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListDevices;
 
@@ -178,12 +178,12 @@ impl Ask for ListDevices {
     }
 }
 
-/// The user is deleted.
+/// Removes all devices of a deleted user.
 pub(crate) fn forget_of<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     forget(context, user, |_| true).map(drop)
 }
 
-/// The session has ended.
+/// Removes the devices of a session that has ended.
 pub(crate) fn forget_of_session<V: View>(
     context: &mut Context<'_, V>,
     user: UserId,
@@ -196,7 +196,7 @@ pub(super) fn of_user<V: View + ?Sized>(read: &Reader<'_, V>, user: UserId) -> R
     Ok(read.row(at::Devices { user })?.map_or(Vec::new(), |row| row.devices))
 }
 
-/// Whether any device went.
+/// Removes the user's devices that match `goes`. Returns whether there were any.
 fn forget<V: View>(context: &mut Context<'_, V>, user: UserId, goes: impl Fn(&Device) -> bool) -> Result<bool, Fatal> {
     let mut devices = of_user(&context.read(), user)?;
     let any = devices.iter().any(&goes);

@@ -1,5 +1,5 @@
-//! Who is to be notified of which message, by the state as it is now. Open feeds and the time of day are for the node to
-//! judge.
+//! Finds which users to notify of which messages, according to the current state. The sending node checks open feeds
+//! and quiet hours itself.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -21,30 +21,33 @@ use crate::rows::{MemberRow, MessageRow, RoomRow, RoomTailRow, Row};
 use crate::view::View;
 use crate::{blocks, mentions};
 
-/// Changes that one question takes from the journal.
+/// The maximum number of journal changes that one query reads.
 const CHANGES_MAX: usize = 8192;
-/// Messages and people that one question looks at. It ends with the message that reaches this; the next goes on there.
+/// The limit on the messages and users that one query examines. The query finishes the message that reaches the limit,
+/// and the next query continues after it.
 const LOOKS_MAX: usize = 8192;
-/// A batch that would make more notifications notifies only of its mentions and its last message: all others wait behind it.
+/// A batch that would cause more notifications than this notifies only of its mentions and its last message. Otherwise
+/// it would delay all other notifications.
 const OF_BATCH_MAX: u64 = 10_000;
-/// Older messages are passed over, so that a sender that has fallen behind catches up.
+/// Older messages are skipped, so that a node that has fallen behind catches up.
 const AGE_MS_MAX: u64 = 60 * 60 * 1000;
-/// Of a text and a title. Even with every character escaped, a notification fits the 4 KiB of web push.
+/// The maximum length of a notification's text and title. Even with every character escaped, a notification fits the 4
+/// KiB limit of web push.
 const SHOWN_CHARS_MAX: usize = 200;
 
 type Read<'a> = Reader<'a, dyn View + 'a>;
 
-/// A message of which a user is to hear.
+/// A notification that is due: one message for one user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Due {
     pub room: RoomId,
     pub mark: Mark,
 }
 
-/// What is due behind the last claim. For root: the leader.
+/// Finds the notifications that are due after the last claim. Root only: the leader asks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FindDue {
-    /// The caller has found nothing up to here, and need not have claimed it.
+    /// The mark up to which the caller has already searched and found nothing. It may be ahead of the last claim.
     pub after: Mark,
     pub through: Revision,
 }
@@ -53,14 +56,14 @@ pub struct FindDue {
 pub struct Stretch {
     /// Where the next claim must begin.
     pub claimed: Mark,
-    /// In the order of their marks.
+    /// The due notifications, ordered by mark.
     pub due: Vec<Due>,
-    /// Nothing else is due up to here.
+    /// The end of the searched range. `due` is complete up to this mark.
     pub end: Mark,
 }
 
 impl Ask for FindDue {
-    /// None: nobody has a device.
+    /// `None` if no user has a device.
     type Answer = Option<Stretch>;
 
     fn may_take_long(&self) -> bool {
@@ -77,7 +80,7 @@ impl Ask for FindDue {
             return Ok(None);
         };
         let after = self.after.max(row.claimed).max(Mark::after(start));
-        // The mark may be inside its revision.
+        // Start one revision earlier, because the mark may be in the middle of its revision.
         let from = Revision(after.rev.0.saturating_sub(1)).max(start);
         let from = Position::after(system.epoch, read.space, from);
         let changes = journal::after(read.view, read.space, from, CHANGES_MAX)?.unwrap_or_default();
@@ -110,7 +113,7 @@ pub enum Reason {
     Message,
 }
 
-/// What a notification says, and where it goes.
+/// The content and the targets of a notification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
     pub due: Due,
@@ -119,15 +122,15 @@ pub struct Notice {
     pub title: Option<String>,
     pub thread: Option<Seq>,
     pub sender: String,
-    /// Its beginning.
+    /// The beginning of the message's text.
     pub text: String,
     pub reason: Reason,
     pub quiet_hours: Option<QuietHours>,
-    /// Each once.
+    /// The endpoints of the user's devices, without duplicates.
     pub targets: Vec<Target>,
 }
 
-/// The notices of those that are still due. For root: the node that sends them.
+/// Builds the notices for those of the given notifications that are still due. Root only: the sending node asks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetNotices<'a> {
     pub due: &'a [Due],
@@ -159,19 +162,20 @@ impl Ask for GetNotices<'_> {
     }
 }
 
-/// An answer in a thread was imported. Other imports are known by not counting as unread, but no answer counts.
+/// Marks an imported reply in a thread. Other imports are recognized because they do not count as unread, but no reply
+/// in a thread counts as unread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct ImportedAnswerRow {}
 
 pub(crate) fn note_imported_answer<V: View>(context: &mut Context<'_, V>, room: RoomId, seq: Seq) -> Result<(), Fatal> {
-    // Later devices hear of no earlier message.
+    // Without devices no marker is needed, because a device is never notified of messages older than itself.
     if has_devices(&*context.state, context.space)? {
         context.put(at::ImportedAnswer { room, seq }, &ImportedAnswerRow {});
     }
     Ok(())
 }
 
-// ---- below: the steps ----
+// ---- Helpers ----
 
 /// Messages that were sent together.
 #[derive(Clone, Copy)]
@@ -181,7 +185,8 @@ struct Batch {
     last: Seq,
 }
 
-/// Each with the mark behind it. A change sends to one room at most, so the marks grow.
+/// Returns the messages of a change, each as its batch and the mark after it. A change sends to at most one room, so
+/// the marks increase.
 fn messages_of(change: &journal::Change) -> impl Iterator<Item = (Batch, Mark)> {
     let rev = change.rev;
     let batches = change.touched.iter().filter_map(|touched| match *touched {
@@ -195,7 +200,7 @@ fn messages_of(change: &journal::Change) -> impl Iterator<Item = (Batch, Mark)> 
 
 #[derive(Default)]
 struct Search {
-    /// Each with the members who hear of all its messages.
+    /// The rooms seen so far, each with the members who are notified of all its messages.
     rooms: BTreeMap<RoomId, (Room, Vec<UserId>)>,
     due: Vec<Due>,
     looks: usize,
@@ -264,8 +269,8 @@ impl Room {
         Ok(members)
     }
 
-    /// The members who hear of messages that do not call them. It goes through the shorter of two lists: the members, or
-    /// all users who want every message.
+    /// Returns the members who are notified even of messages that do not mention them. Iterates over the shorter of two
+    /// lists: the room's members, or all users who want every message.
     fn listeners(&self, read: &Read<'_>, looks: &mut usize) -> Result<Vec<UserId>, Fatal> {
         if self.row.kind == RoomKind::Direct {
             return self.members(read);
@@ -289,7 +294,7 @@ impl Room {
     }
 }
 
-/// A message that is kept, and not redacted.
+/// A message that still exists and is not redacted.
 struct Said {
     seq: Seq,
     row: MessageRow,
@@ -310,7 +315,7 @@ impl Said {
         self.called == [UserId::ROOT]
     }
 
-    /// Neither an import nor a message of the system.
+    /// Returns whether the message is neither an import nor a system message.
     fn is_news(&self, read: &Read<'_>, Room { id, tail, .. }: &Room) -> Result<bool, Fatal> {
         let (room, seq) = (*id, self.seq);
         if self.row.thread.0.is_some() {
@@ -322,7 +327,7 @@ impl Said {
     }
 }
 
-/// None: the user is not to hear of it.
+/// Builds the notice for one user and one message. `None` if the user should not be notified.
 fn notice(read: &Read<'_>, room: &Room, said: &Said, due: Due) -> Result<Option<Notice>, Fatal> {
     let Mark { rev, user, .. } = due.mark;
     let mut targets: Vec<Target> = Vec::new();
@@ -345,7 +350,8 @@ fn notice(read: &Read<'_>, room: &Room, said: &Said, due: Due) -> Result<Option<
         Notify::Mentions => reason != Reason::Message,
         Notify::Nothing => false,
     };
-    // New wishes do not bring back what the old ones kept quiet.
+    // Skip messages older than the settings, so that new settings do not release notifications that the old ones
+    // suppressed.
     if !is_wanted || settings.rev > rev || blocks::is_blocked(read, said.row.sender, user)? {
         return Ok(None);
     }

@@ -1,4 +1,5 @@
-//! The key by which push services know this cluster (VAPID, RFC 8292). Subscriptions are bound to it, so it never changes.
+//! The key that identifies this cluster to push services (VAPID, RFC 8292). Subscriptions are bound to it, so it never
+//! changes.
 
 use std::fmt;
 
@@ -12,7 +13,7 @@ use crate::rejection::{Code, Rejection, Stop};
 use crate::version::NOTIFICATIONS;
 use crate::view::View;
 
-/// A key of P-256 takes 138.
+/// The maximum size of the key. A P-256 key takes 138 bytes.
 const KEY_BYTES_MAX: usize = 512;
 
 /// The private key, as PKCS #8. `Debug` does not show it.
@@ -30,7 +31,7 @@ pub struct PushKeyRow {
     key: PushKey,
 }
 
-/// Keeps the key, unless there is one already. For root: the first node that needs it.
+/// Stores the key, unless there is one already. Root only: the first node that needs a key proposes it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct KeepPushKey {
     pub key: PushKey,
@@ -45,7 +46,7 @@ impl Rules for KeepPushKey {
 
     fn check(&mut self) -> Result<(), Rejection> {
         if !(1..=KEY_BYTES_MAX).contains(&self.key.0.len()) {
-            let detail = format!("a key has 1 to {KEY_BYTES_MAX} bytes");
+            let detail = format!("the key must have 1 to {KEY_BYTES_MAX} bytes");
             return Err(Rejection::new(Code::BadRequest, detail));
         }
         Ok(())
@@ -61,7 +62,7 @@ impl Rules for KeepPushKey {
     }
 }
 
-/// The key, if there is one yet. For root: a node.
+/// Reads the key, if one has been stored. Root only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetPushKey;
 

@@ -1,4 +1,4 @@
-//! What a user wants to be notified of, and when not.
+//! A user's push settings: which messages cause notifications, and the quiet hours.
 
 use bincode::{Decode, Encode};
 
@@ -15,28 +15,30 @@ use crate::view::View;
 const DAY_MINUTES: u16 = 24 * 60;
 const TIME_ZONE_BYTES_MAX: usize = 64;
 
-/// Of which messages. Tags are never reused.
+/// Which messages cause a notification. Stored variant tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub enum Notify {
     All,
-    /// Also all messages of direct rooms.
+    /// Mentions, and all messages in direct rooms.
     #[default]
     Mentions,
     Nothing,
 }
 
-/// Minutes after midnight. They pass midnight if `to_minute` is the smaller one.
+/// A daily period without notifications, in minutes after midnight. It spans midnight if `to_minute` is less than
+/// `from_minute`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct QuietHours {
     pub from_minute: u16,
-    /// The first one that is not quiet.
+    /// The first minute after the quiet hours.
     pub to_minute: u16,
-    /// An IANA name. The rules do not look it up, because builds differ in the zones that they know.
+    /// An IANA time zone name. The state machine does not look it up, because builds differ in the zones that they
+    /// know.
     pub time_zone: String,
 }
 
 impl QuietHours {
-    /// Whether this minute of the user's day is quiet.
+    /// Returns whether this minute of the user's day is in the quiet hours.
     pub fn contain(&self, minute: u16) -> bool {
         match self.from_minute < self.to_minute {
             true => (self.from_minute..self.to_minute).contains(&minute),
@@ -44,23 +46,23 @@ impl QuietHours {
         }
     }
 
-    /// What is wrong with them in themselves.
+    /// Validates the quiet hours without reading the state.
     pub fn check(&self) -> Result<(), Rejection> {
         let refused = |why: &str| Err(Rejection::new(Code::BadRequest, format!("quiet_hours: {why}")));
         if self.from_minute.max(self.to_minute) >= DAY_MINUTES {
-            return refused("a time is between 00:00 and 23:59");
+            return refused("times must be between 00:00 and 23:59");
         }
         if self.from_minute == self.to_minute {
-            return refused("from and to must differ; the level \"nothing\" is quiet all day");
+            return refused("from and to must differ; to be quiet all day, use the level \"nothing\"");
         }
         if !(1..=TIME_ZONE_BYTES_MAX).contains(&self.time_zone.len()) {
-            return refused("time_zone is a name such as Europe/Berlin");
+            return refused("time_zone must be a name such as Europe/Berlin");
         }
         Ok(())
     }
 }
 
-/// They hold for all devices of the user.
+/// The push settings, which apply to all of a user's devices.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct Wishes {
     pub level: Notify,
@@ -73,11 +75,12 @@ pub struct WishesRow {
     pub(super) rev: Revision,
 }
 
-/// The user has a device and wants all messages. Only such users are looked at for a message that calls nobody.
+/// Marks a user who has a device and wants all messages. Outside direct rooms, only these users are checked for a
+/// message without mentions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct EagerRow {}
 
-/// After a change of the user's wishes or devices.
+/// Updates the user's `EagerRow` after a change of their push settings or devices.
 pub(super) fn keep_eager<V: View>(context: &mut Context<'_, V>, user: UserId) -> Result<(), Fatal> {
     let read = context.read();
     let level = read.row(at::Wishes { user })?.unwrap_or_default().wishes.level;
@@ -90,7 +93,7 @@ pub(super) fn keep_eager<V: View>(context: &mut Context<'_, V>, user: UserId) ->
     Ok(())
 }
 
-/// Replaces the caller's wishes.
+/// Replaces the caller's push settings.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PutNotifications {
     pub wishes: Wishes,
@@ -121,7 +124,7 @@ impl Rules for PutNotifications {
     }
 }
 
-/// The caller's wishes, and their last change: 0 if there was none.
+/// Reads the caller's push settings and the revision of their last change, which is 0 if they were never set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GetNotifications;
 

@@ -1,5 +1,5 @@
-//! Lists in pages. A page ends with what the next one begins after, so a list that changes between pages repeats nothing
-//! that stayed.
+//! Paged lists. Each page returns a cursor after which the next one begins, so an item that stays in the list is not
+//! repeated when the list changes between pages.
 
 use std::ops::Range;
 
@@ -9,7 +9,7 @@ use crate::read::Reader;
 use crate::rejection::{Code, Fatal, Rejection};
 use crate::view::{Pair, View, successor};
 
-/// Pages of more rows may take long.
+/// A page with more rows than this counts as a long query.
 const ROWS_QUICK: u32 = 100;
 
 pub(crate) fn is_long(limit: u32) -> bool {
@@ -20,7 +20,7 @@ pub(crate) fn is_long(limit: u32) -> bool {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listed<T, C = String> {
     pub items: Vec<T>,
-    /// The last of the page, if others follow: the next page begins after it.
+    /// The cursor of the page's last item, if more items follow. The next page begins after it.
     pub next: Option<C>,
 }
 
@@ -28,12 +28,15 @@ pub(crate) fn check_limit(limit: u32) -> Result<(), Rejection> {
     if (1..=LIMIT_MAX).contains(&limit) {
         Ok(())
     } else {
-        Err(Rejection::new(Code::BadRequest, format!("limit is 1 to {LIMIT_MAX}")))
+        Err(Rejection::new(
+            Code::BadRequest,
+            format!("limit must be between 1 and {LIMIT_MAX}"),
+        ))
     }
 }
 
-/// The first `limit` items of a group, of those after an encoded key. `item` answers none for what is to be skipped; `cursor` says
-/// how the next page names an item.
+/// Returns the first `limit` items of a group that follow the encoded key `after`. `item` decodes a row, or returns
+/// `None` to skip it. `cursor` makes the cursor from the last item.
 pub(crate) fn list<V: View + ?Sized, T, C>(
     read: &Reader<'_, V>,
     group: Group,
@@ -45,7 +48,7 @@ pub(crate) fn list<V: View + ?Sized, T, C>(
     let limit = limit as usize;
     let Range { mut start, end } = group.range(read.space);
     if let Some(key) = after {
-        // A cursor of another group must not lead out of this one.
+        // Clamp the start, so that a cursor from another group cannot read outside this one.
         start = start.max(successor(&key));
     }
     let mut items: Vec<T> = Vec::new();
@@ -61,7 +64,7 @@ pub(crate) fn list<V: View + ?Sized, T, C>(
             return Ok(Listed { items, next });
         }
         match pairs.last() {
-            // Some were skipped: there may be more behind.
+            // Some rows were skipped, so more items may follow.
             Some((last, _)) if pairs.len() == wanted => start = successor(last),
             _ => return Ok(Listed { items, next: None }),
         }

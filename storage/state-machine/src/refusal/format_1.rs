@@ -102,10 +102,9 @@ fn room_rule(rule: RoomRule) -> &'static str {
         RoomRule::Delete => "only its owners delete",
         RoomRule::Members => "not every member decides who is in",
         RoomRule::Edit => "only its sender edits a message of",
-        RoomRule::Settings => "only its owners decide who may join and what is kept in",
-        RoomRule::Ban => "only its owners and moderators ban, and only plain members and strangers, from",
-        RoomRule::CallEverybody => "only its owners and moderators mention all members of",
         RoomRule::Redact => "only its sender, the owners and the moderators redact a message of",
+        // Later kinds are never refused below version 4, so this text is never stored.
+        _ => "your role does not allow this in",
     }
 }
 
@@ -121,15 +120,7 @@ fn roots_only(what: RootsOnly) -> &'static str {
         RootsOnly::ReadCredentials => "only the node verifies passwords",
         RootsOnly::TrimJournal => "only root trims the journal",
         RootsOnly::KeepPlace => "only root keeps places in the journal",
-        RootsOnly::Notify => "only the nodes send notifications",
-        RootsOnly::ListAllRooms => "only admins and root list the rooms of all",
-        RootsOnly::OpenSession => "only admins and root sign others in",
-        RootsOnly::AllowPassword => "only admins and root let others set a new password",
-        RootsOnly::TrimRoom => "only the leader removes what a room does not keep",
-        RootsOnly::AdvanceRedactions => "only the leader says how far it is",
-        RootsOnly::SeeReports => "only admins and root see what is reported",
-        RootsOnly::SayIdentity => "only admins and root say whose identity it is: send a token that proves it",
-        RootsOnly::KeepAudit => "only the nodes keep the audit",
-        RootsOnly::GiveRoles => "only admins and root give roles",
+        // Later kinds are never refused below version 4, so this text is never stored.
+        _ => "only root may do this",
     }
 }

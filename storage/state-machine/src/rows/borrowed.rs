@@ -1,4 +1,4 @@
-//! A message's row as a page reads it: its texts stay where they lie.
+//! A zero-copy form of a message's row for reading pages. Its strings borrow from the stored bytes.
 
 use bincode::BorrowDecode;
 
@@ -7,7 +7,7 @@ use crate::codec::{self, DecodeError, Since};
 use crate::entity::MessageRef;
 use crate::ids::{Revision, Seq, UserId};
 
-/// The fields of [`MessageRow`], in its order.
+/// The fields of [`MessageRow`], in the same order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, BorrowDecode)]
 pub(crate) struct MessageRowRef<'a> {
     pub(crate) head: MessageHead,
@@ -118,7 +118,7 @@ mod tests {
             prop_assert_eq!(message.borrowed(), borrowed.entity("r", Seq(1)));
             prop_assert_eq!(borrowed.entity("r", Seq(1)).to_message(), message);
 
-            // Damaged bytes are refused by both, or are the same other row to both.
+            // Both decoders must reject damaged bytes, or decode them to the same row.
             let mut damaged = bytes.clone();
             let place = damage.0 % damaged.len();
             damaged[place] ^= damage.1;

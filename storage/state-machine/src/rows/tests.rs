@@ -1,5 +1,5 @@
-//! Golden bytes: a store that was written by this version is read by every later one. When one of
-//! these fails, do not change the bytes: a new field is a [`Since`].
+//! Golden bytes: every later version must be able to read a store that this version wrote. If one of these tests fails,
+//! do not change the bytes. Add a new field as a [`Since`] instead.
 
 use super::*;
 use crate::apply::{
@@ -25,7 +25,7 @@ fn golden<R: Row + PartialEq + std::fmt::Debug>(row: R, bytes: &str) {
     let encoded = row.to_bytes();
     assert_eq!(hex(&encoded), bytes);
     assert_eq!(R::from_bytes(&encoded).unwrap(), row);
-    // Neither less nor more, nor another kind or a form of a later build.
+    // Decoding rejects missing bytes, extra bytes, another kind, and the form of a later build.
     assert!(R::from_bytes(&encoded[..encoded.len() - 1]).is_err());
     assert!(R::from_bytes(&[encoded.as_slice(), &[0]].concat()).is_err());
     for (at, more) in [(0, 1), (1, u8::try_from(VERSION_MAX).unwrap())] {
@@ -309,7 +309,7 @@ fn rows() {
     golden(VersionRow { version: 2 }, "1d0102");
 }
 
-/// Rows with fields that came with cluster version 4.
+/// Rows with fields that were added in cluster version 4.
 #[test]
 fn rows_of_version_4() {
     golden(member(true), "16040102020304010000000000");
@@ -382,7 +382,7 @@ fn rows_of_version_4() {
     );
 }
 
-/// The tag and the facts of each refusal that is kept under an idempotency key.
+/// Checks the encoding of refusals that are stored under an idempotency key.
 #[test]
 fn refusals() {
     let (user, room, lock) = (|| "u".to_owned(), || "r".to_owned(), || "l".to_owned());
@@ -566,7 +566,7 @@ fn decisions() {
     }
 }
 
-/// The tag of each code, which is stored with refusals.
+/// Checks the tag of each code, which is stored with refusals.
 #[test]
 fn codes() {
     let codes = [
@@ -593,7 +593,7 @@ fn codes() {
     }
 }
 
-/// A search reads the head of a message and nothing behind it.
+/// A search by revision or time decodes only the head of a message.
 #[test]
 fn the_head_of_a_message_comes_first() {
     let row = message(Some("long text"));

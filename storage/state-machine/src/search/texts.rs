@@ -1,4 +1,4 @@
-//! What a search index is made from: the texts of messages, and which of them have changed.
+//! The input of the search index: the texts of messages, and which of them have changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -11,10 +11,10 @@ use crate::rejection::Fatal;
 use crate::rows::{JournalRow, MessageRowRef, Row};
 use crate::view::View;
 
-/// Rows of the journal that are read from one view.
+/// The maximum number of journal rows that are read from one view.
 const ROWS_AT_ONCE: usize = 256;
 
-/// Sorts as messages lie in the state.
+/// Identifies a message. Ids sort in the same order as the messages' keys.
 pub type MessageId = (RoomId, Seq);
 
 #[derive(Debug, Clone, Copy)]
@@ -23,11 +23,12 @@ pub struct Text<'a> {
     pub created: Revision,
     pub sender: UserId,
     pub sent_at_ms: u64,
-    /// None: redacted.
+    /// `None` if the message is redacted.
     pub text: Option<&'a str>,
 }
 
-/// Shows the first `limit` messages of the range. Returns where to go on, unless these were all.
+/// Calls `visit` for the first `limit` messages in the range. Returns the id at which to continue, or `None` at the
+/// end.
 pub fn texts(
     view: &dyn View,
     space: SpaceId,
@@ -56,19 +57,20 @@ pub fn texts(
     Ok(next.filter(|_| seen == limit))
 }
 
-/// The room has no message below this seq. Of a deleted room it is beyond every seq.
+/// Returns the lowest seq that the room may still have, or the largest possible seq for a deleted room.
 pub fn first_kept(view: &dyn View, space: SpaceId, room: RoomId) -> Result<Seq, Fatal> {
     let tail = Reader { view, space }.row(at::RoomTail { room })?;
     Ok(tail.map_or(Seq(u64::MAX), |tail| tail.first_seq))
 }
 
-/// What a stretch of the journal did to texts. It is gathered by room, so that new messages can be read in runs.
+/// The changes to message texts in a range of the journal. They are grouped by room, so that new messages can be read
+/// in runs.
 #[derive(Debug, Default)]
 pub struct Stale {
-    /// Where the stretch ends.
+    /// The last revision of the range.
     pub through: Revision,
     pub rooms: BTreeMap<RoomId, StaleRoom>,
-    /// How many messages and rooms it names.
+    /// The number of changed messages and rooms in the range.
     pub count: u64,
 }
 
@@ -77,13 +79,13 @@ pub struct StaleRoom {
     pub sent: Option<Range<Seq>>,
     /// Earlier messages that were edited or redacted.
     pub rewritten: BTreeSet<Seq>,
-    /// [`first_kept`] may have moved.
+    /// Whether [`first_kept`] may have increased.
     pub may_be_cut: bool,
 }
 
 impl Stale {
-    /// Makes the stretch longer, by whole entries of the log, and by none once it has `count_max`. False: the journal
-    /// does not reach back so far.
+    /// Extends the range by whole log entries, until `count` reaches `count_max`. Returns false if the journal does not
+    /// reach back to the end of the range.
     pub fn read_on(&mut self, view: &dyn View, space: SpaceId, count_max: u64) -> Result<bool, Fatal> {
         let after = self.through;
         if journal::start(view, space)?.is_none_or(|start| after < start) {
@@ -127,7 +129,7 @@ impl Stale {
                 }
                 self.count += 1;
             }
-            // Each step of retention says `Unread`.
+            // Each retention step writes `Unread` to the journal.
             Touched::Unread { room, .. } | Touched::RoomDeleted { room } => {
                 self.rooms.entry(room).or_default().may_be_cut = true;
                 self.count += 1;
