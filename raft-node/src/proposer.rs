@@ -1,5 +1,5 @@
-//! Where throughput comes from: commands that arrive while earlier entries are on their way go out
-//! together as one entry, with one fsync a node and one round trip for all of them.
+//! Batches commands into log entries, for throughput. Commands that arrive while earlier entries are in flight are
+//! proposed together as one entry, so they share one round trip and one fsync per node.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -26,28 +26,28 @@ use crate::state_machine::{AppliedNow, Raft};
 use crate::tasks::spawn_vital;
 use crate::types::Payload;
 
-/// Entries on their way at once. Two keep the disk busy with one while the other travels; more
-/// would only make the packs smaller.
+/// The maximum number of entries in flight. With two, the disk can write one while the other is on the network. More
+/// would only make the batches smaller.
 const ENTRIES_IN_FLIGHT_MAX: usize = 2;
-/// Commands in one entry: bounds the time that one apply takes.
+/// The maximum number of commands in one entry. It bounds the time that applying the entry takes.
 const PACK_COMMANDS_MAX: usize = 1024;
-/// Bytes in one entry, not counting the command that crosses the bound (at most 4 MiB and some).
+/// The maximum bytes in one entry, not counting the command that crosses the limit (at most a little over 4 MiB).
 const PACK_BYTES_MAX: usize = 1 << 20;
-/// Commands that wait here. Beyond it new ones are refused with 429: at 10,000 a second this is
-/// already 0.4 s of waiting.
+/// The maximum number of queued commands. Beyond it, new ones are refused with 429. At 10,000 commands a second, a full
+/// queue already means a wait of 0.4 s.
 const QUEUE_COMMANDS_MAX: usize = 4096;
-/// How old the oldest waiting command may be, while entries are committed, for a new one to be taken.
-/// Beyond it new ones are refused with 429 at once: they would wait for longer still, and their callers
-/// would rather ask again than hear after seconds that they waited in vain. A healthy queue is emptied
-/// every few milliseconds; the longest stall of a disk that repairs itself stays below it.
+/// The maximum age of the oldest queued command while entries are being committed. Beyond it, new commands are refused
+/// with 429 at once: they would wait even longer, and callers prefer a quick retry to a time-out after seconds. A
+/// healthy queue empties every few milliseconds, and the longest stall of a disk that repairs itself is below this
+/// limit.
 const QUEUE_AGE_MAX: Duration = Duration::from_secs(1);
-/// If no entry was committed for this long, nothing moves: that is no overload, and a command waits for
-/// a majority until its deadline.
+/// If no entry was committed for this long, the queue counts as stalled rather than overloaded. A command then waits
+/// for a majority until its deadline.
 const MOVES_WITHIN: Duration = Duration::from_secs(2);
-/// How long receipts wait for company where no other command takes them along: so many people who read cost the log little.
+/// How long a receipt may be delayed to share an entry with other commands, so that many readers cause few log entries.
 const PATIENCE: Duration = Duration::from_millis(900);
-/// Bytes of commands that wait here or are on their way. Beyond it new ones are refused with 429:
-/// without a majority they would pile up until their deadlines.
+/// The maximum bytes of commands that are queued or in flight. Beyond it, new ones are refused with 429. Without a
+/// majority, they would otherwise pile up until their deadlines.
 const QUEUE_BYTES_MAX: usize = 64 << 20;
 
 /// Why a command has no outcome.
@@ -55,26 +55,27 @@ const QUEUE_BYTES_MAX: usize = 64 << 20;
 pub enum ProposeError {
     /// Certainly not proposed: this node does not lead, or its lease has run out.
     NotLeader,
-    /// Certainly not proposed: the queue is full, late, or too long for the time that was given.
+    /// Certainly not proposed: the queue is full, its oldest command is too old, or it is too long for the deadline.
     Overloaded,
-    /// Certainly not proposed: the deadline passed in the queue while nothing was committed: there is no majority.
+    /// Certainly not proposed: the deadline passed in the queue, and nothing was committed meanwhile for lack of a
+    /// majority.
     Expired,
-    /// Certainly not proposed: this node is going down.
+    /// Certainly not proposed: this node is shutting down.
     Stopped,
-    /// It is in the log of this node, and perhaps of others.
+    /// The command may still be committed: it is in this node's log, and perhaps in others.
     Unknown(String),
 }
 
-/// A command on its way. Whoever moves `stage` from `QUEUED` decides: the proposer, that it was
-/// proposed; the caller whose deadline passed, that it never will be.
+/// A queued command. The proposer and the caller race to move `stage` away from `QUEUED`. If the proposer wins, the
+/// command is proposed. If the caller wins, after its deadline has passed, the command is never proposed.
 struct Waiting {
     command: Bytes,
     since: Instant,
-    /// When it goes at the latest, also alone.
+    /// The time from which the command is proposed even if no other command is waiting.
     due: Instant,
     stage: Arc<AtomicU8>,
     answer: Answer,
-    /// Its bytes' share of the bound.
+    /// The command's share of `QUEUE_BYTES_MAX`.
     room: OwnedSemaphorePermit,
 }
 
@@ -87,7 +88,7 @@ const GIVEN_UP: u8 = 2;
 #[derive(Clone)]
 pub struct Proposer {
     queue: mpsc::Sender<Waiting>,
-    /// What may wait for company.
+    /// Commands that may be delayed to share an entry with others.
     patient: mpsc::Sender<Waiting>,
     bytes: Arc<Semaphore>,
     large: LargeCommands,
@@ -154,7 +155,7 @@ impl Proposer {
             return self.failed(ProposeError::Overloaded);
         };
         let (queue, patience) = match is_patient(&command) {
-            // Half of a short time is for the way through the log.
+            // If the deadline is near, leave half of the remaining time for replication.
             true => (&self.patient, PATIENCE.min(deadline.saturating_duration_since(now) / 2)),
             false => (&self.queue, Duration::ZERO),
         };
@@ -182,7 +183,7 @@ impl Proposer {
             Ok(Ok(Err(error))) => self.failed(error),
             Ok(Err(_)) => self.failed(unless_proposed(&stage, ProposeError::Stopped, "the node stopped")),
             Err(_) => {
-                // Either the queue is long, or nothing moves because there is no majority.
+                // If entries were applied meanwhile, the queue was too long. Otherwise there is no majority.
                 let moved = self.applied.borrow().index() > applied_before;
                 let given_up = if moved {
                     ProposeError::Overloaded
@@ -207,7 +208,7 @@ impl Proposer {
     }
 }
 
-/// Gives the command up if it is still in the queue; else its outcome is unknown.
+/// Cancels the command and returns `given_up` if it is still queued. Otherwise returns `Unknown`.
 fn unless_proposed(stage: &AtomicU8, given_up: ProposeError, unknown: &str) -> ProposeError {
     match stage.compare_exchange(QUEUED, GIVEN_UP, Ordering::AcqRel, Ordering::Acquire) {
         Ok(_) => given_up,
@@ -215,24 +216,24 @@ fn unless_proposed(stage: &AtomicU8, given_up: ProposeError, unknown: &str) -> P
     }
 }
 
-/// How the queue moves.
+/// The progress of the queue, used to detect overload.
 #[derive(Debug, Default)]
 struct Flow {
-    /// When the oldest waiting command came.
+    /// When the oldest queued command arrived.
     head: Option<Instant>,
     /// When an entry was last committed.
     moved: Option<Instant>,
 }
 
 impl Flow {
-    /// A new command would wait too long, though not for a majority.
+    /// Returns whether the queue is overloaded: its oldest command is too old, although entries are being committed.
     fn is_late(&self, now: Instant) -> bool {
         let within = |since: Option<Instant>, time| since.is_some_and(|since| now.duration_since(since) <= time);
         self.head.is_some() && !within(self.head, QUEUE_AGE_MAX) && within(self.moved, MOVES_WITHIN)
     }
 }
 
-/// Locked for a few instructions, never across an await.
+/// The lock is held for a few instructions, never across an await.
 #[derive(Debug, Clone, Default)]
 struct SharedFlow(Arc<Mutex<Flow>>);
 
@@ -251,9 +252,9 @@ struct Pump<S: StateStore> {
     metrics: ProposalMetrics,
     waiting: mpsc::Receiver<Waiting>,
     may_wait: mpsc::Receiver<Waiting>,
-    /// Those of them that have come, at most one entry.
+    /// The commands taken from `may_wait`, at most `PACK_COMMANDS_MAX`.
     gathered: VecDeque<Waiting>,
-    /// When the first of them has to go.
+    /// The earliest `due` time in `gathered`.
     due: Option<Instant>,
     clock: Clock,
 }
@@ -296,7 +297,7 @@ impl<S: StateStore> Pump<S> {
         }
     }
 
-    /// None if all that waited has been given up.
+    /// Builds the next entry. Returns `None` if all waiting commands have been cancelled.
     fn next_pack(&mut self) -> Option<Pack> {
         let pack = self.pack();
         let next = self.waiting.try_recv().ok();
@@ -309,14 +310,14 @@ impl<S: StateStore> Pump<S> {
         self.head = head;
     }
 
-    /// One entry of what waits now, without waiting for more. What may wait goes along: together, because then it shares a
-    /// revision.
+    /// Builds one entry from the commands that are queued now, without waiting for more. Delayable commands are
+    /// included next to each other, because adjacent ones share a revision.
     fn pack(&mut self) -> Pack {
         let mut commands = Vec::new();
         let mut answers = Vec::new();
         let mut bytes = 0;
         let mut next = self.head.take();
-        // Those whose time has come go first, however many others there are.
+        // Delayable commands that are due come right after the head, however many other commands are queued.
         let is_due = self.due.is_some_and(|due| due <= Instant::now());
         loop {
             let gathered = match next.is_none() && is_due {
@@ -365,7 +366,7 @@ impl<S: StateStore> Pump<S> {
     }
 }
 
-/// One entry, and who waits for which of its commands.
+/// One entry, and the reply channel of each of its commands.
 struct Pack {
     payload: Payload,
     answers: Vec<Proposed>,
@@ -374,11 +375,11 @@ struct Pack {
 struct Proposed {
     stage: Arc<AtomicU8>,
     answer: Answer,
-    /// Given back when the entry is decided.
+    /// Released when the entry's proposal has succeeded or failed.
     _room: OwnedSemaphorePermit,
 }
 
-/// True if the entry was committed.
+/// Proposes the entry and sends each caller its result. Returns whether the entry was committed.
 async fn propose<S: StateStore>(raft: Raft<S>, pack: Pack) -> bool {
     let mut committed = false;
     let results = match raft.client_write(pack.payload).await {
@@ -398,10 +399,10 @@ async fn propose<S: StateStore>(raft: Raft<S>, pack: Pack) -> bool {
     };
     for (proposed, result) in pack.answers.into_iter().zip(results) {
         if result == Err(ProposeError::NotLeader) {
-            // The caller may time out at this very moment: it must not call it unknown.
+            // Reset the stage, so that a caller that times out at this very moment does not report an unknown outcome.
             proposed.stage.store(QUEUED, Ordering::Release);
         }
-        // A caller whose deadline has passed is gone.
+        // Sending fails if the caller has stopped waiting.
         let _ = proposed.answer.send(result);
     }
     committed
@@ -420,11 +421,11 @@ mod tests {
         };
         let after = |ms| came + Duration::from_millis(ms);
         let waits = Some(came);
-        assert!(!flow(None, Some(1000)).is_late(after(1500)), "nobody waits");
-        assert!(!flow(waits, Some(900)).is_late(after(1000)), "not for long");
+        assert!(!flow(None, Some(1000)).is_late(after(1500)), "the queue is empty");
+        assert!(!flow(waits, Some(900)).is_late(after(1000)), "the head is not too old");
         assert!(flow(waits, Some(900)).is_late(after(1001)));
-        assert!(flow(waits, Some(0)).is_late(after(1500)), "an entry of 1.5 s is a move");
-        assert!(!flow(waits, Some(0)).is_late(after(2001)), "nothing moves any more");
-        assert!(!flow(waits, None).is_late(after(60_000)), "nothing ever moved");
+        assert!(flow(waits, Some(0)).is_late(after(1500)), "a commit 1.5 s ago is progress");
+        assert!(!flow(waits, Some(0)).is_late(after(2001)), "commits have stopped");
+        assert!(!flow(waits, None).is_late(after(60_000)), "nothing was ever committed");
     }
 }

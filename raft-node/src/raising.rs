@@ -1,4 +1,5 @@
-//! When the leader raises the cluster version, and who holds it back.
+//! Version upgrades: the leader raises the cluster version once all members support it, and reports which members do
+//! not.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,13 +16,15 @@ use crate::own_command::{CLUSTER_VERSION, own_command};
 use crate::peers::frame::Survey;
 use crate::versions::Supported;
 
-/// A raise that no majority has confirmed by then is decided anew: it may still come.
+/// The time-out for proposing a version upgrade. After it, the leader decides again; the earlier proposal may still
+/// commit.
 const RAISE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a command waits for its version: a leader that was just elected asks all members first.
+/// How long a command waits for the cluster version that it needs. A newly elected leader must poll all members before
+/// it can raise the version.
 const RAISED_WITHIN: Duration = Duration::from_secs(2);
 
-/// What each member says that its build supports; none of those who have not answered.
+/// The versions that each member's build supports, by node id. `None` if the member did not reply.
 type Builds = BTreeMap<u64, Option<Supported>>;
 
 fn builds(survey: &Survey) -> Builds {
@@ -36,14 +39,14 @@ fn builds(survey: &Survey) -> Builds {
     survey.iter().map(of).collect()
 }
 
-/// The version that the cluster can be raised to: the highest that all members support. None before all
-/// have answered: one that is silent may be of any build.
+/// Returns the highest version that all members support, if it is above `version`. Returns `None` unless all members
+/// have replied, because a silent member may run any build.
 fn higher(version: u32, builds: &Builds) -> Option<u32> {
     let all: Option<Vec<u32>> = builds.values().map(|build| build.map(|build| build.max)).collect();
     all?.into_iter().min().filter(|common| *common > version)
 }
 
-/// Who keeps the cluster below `wanted`, in words; empty if nobody does.
+/// Describes the members that keep the cluster below version `wanted`. Returns an empty string if there are none.
 fn held_back(wanted: u32, builds: &Builds) -> String {
     let words: Vec<String> = builds
         .iter()
@@ -56,21 +59,21 @@ fn held_back(wanted: u32, builds: &Builds) -> String {
     words.join(", ")
 }
 
-/// The leader's part: raises the version when all members can follow.
+/// The leader's state for raising the version once all members support it.
 #[derive(Default)]
 pub(crate) struct Raising {
     under_way: Option<JoinHandle<()>>,
-    /// Who holds the version back, as it was last logged.
+    /// The members that hold the version back, as last logged.
     told: String,
 }
 
 impl Raising {
-    /// Takes what the members have just said.
+    /// Processes a member poll: starts an upgrade if one is possible, or else logs which members hold it back.
     pub(crate) fn look<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &Survey) {
         let version = core.applied.borrow().version;
         let builds = builds(survey);
         if let Some(to) = higher(version, &builds) {
-            // One at a time: its outcome is known, or given up, when it ends.
+            // Run one upgrade at a time. Its task ends when the outcome is known or the proposal has timed out.
             if self.under_way.as_ref().is_none_or(JoinHandle::is_finished) {
                 self.under_way = Some(tokio::spawn(raise(core.clone(), builds, to)));
             }
@@ -90,8 +93,8 @@ impl Raising {
 }
 
 async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
-    // Nobody is let in meanwhile who might not be able to follow. When it is somebody else's turn, the next
-    // survey comes soon.
+    // Hold the membership lock, so that no node that might lack the new version is added meanwhile. If the lock is
+    // taken, the next member poll tries again soon.
     let Some(_turn) = core.changes.try_turn() else { return };
     let effective = core
         .raft
@@ -113,15 +116,15 @@ async fn raise<S: StateStore>(core: Arc<NodeCore<S>>, builds: Builds, to: u32) {
         .map(|outcome| outcome.response)
     {
         Ok(Ok(_)) => tracing::info!(version = to, "the cluster version was raised: all members support it"),
-        // An earlier proposal, whose outcome nobody could tell, has come through.
+        // An earlier proposal with an unknown outcome has been committed after all.
         Ok(Err(refused)) => tracing::info!(reason = %refused.detail, "the cluster version was not raised"),
         Err(error) => tracing::warn!(?error, "failed to raise the cluster version"),
     }
 }
 
 impl<S: StateStore> NodeCore<S> {
-    /// Waits a moment for the cluster version that a command needs: a cluster that has just begun, or whose
-    /// last node was just upgraded, is there soon. Nothing is proposed before: an older build could not read it.
+    /// Waits briefly for the cluster version that a command needs. A new cluster, or one whose last node was just
+    /// upgraded, reaches it soon. The command must not be proposed earlier, because an older build could not read it.
     pub(crate) async fn await_version(&self, needed: u32, deadline: Instant) -> Result<(), ReplicaError> {
         if self.applied.borrow().version >= needed {
             return Ok(());
@@ -133,11 +136,11 @@ impl<S: StateStore> NodeCore<S> {
         if in_time {
             return Ok(());
         }
-        let refused = self.need_version(needed, "this").await;
+        let refused = self.need_version(needed, "this request").await;
         refused.map_err(ReplicaError::NotReady)
     }
 
-    /// Refuses what needs a cluster version that the cluster is not at, and says who holds it back.
+    /// Returns an error if the cluster version is below `needed`. The error names the members that hold it back.
     pub(crate) async fn need_version(&self, needed: u32, what: &str) -> Result<(), String> {
         let version = self.applied.borrow().version;
         if version >= needed {
@@ -145,7 +148,7 @@ impl<S: StateStore> NodeCore<S> {
         }
         let holding = held_back(needed, &builds(&self.ask_members().await));
         let why = match holding.is_empty() {
-            true => "it is being raised: ask again".to_owned(),
+            true => "the version is being raised, so try again".to_owned(),
             false => format!("held back by {holding}"),
         };
         Err(format!(
@@ -171,10 +174,10 @@ mod tests {
         assert_eq!(
             higher(1, &builds_of(&[Some(2), None, Some(2)])),
             None,
-            "who is silent may be old"
+            "a silent member may run an old build"
         );
         assert_eq!(higher(2, &builds_of(&[Some(2), Some(2)])), None);
-        assert_eq!(higher(2, &builds_of(&[Some(1), Some(2)])), None, "never down");
+        assert_eq!(higher(2, &builds_of(&[Some(1), Some(2)])), None, "it is never lowered");
         assert_eq!(higher(1, &builds_of(&[])), None);
     }
 

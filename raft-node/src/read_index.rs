@@ -1,8 +1,8 @@
-//! Linearizable reads: up to which entry must this node have applied before it may answer?
+//! Linearizable reads: finds the entry that this node must have applied before it may answer a read.
 //!
-//! The leader confirms that it still leads by a round of heartbeats that begins after the read came
-//! in (Raft dissertation, section 6.4). One round serves all reads that arrived before it was sent;
-//! a read that comes later waits for the next one.
+//! The leader confirms that it still leads with a round of heartbeats that begins after the read arrived (Raft
+//! dissertation, section 6.4). One round serves all reads that arrived before it began. A read that arrives later waits
+//! for the next round.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,25 +15,26 @@ use tokio::sync::{mpsc, oneshot};
 use crate::gathering::Gathering;
 use crate::tasks::spawn_vital;
 
-/// Reads that wait for the round after the one in flight. Beyond it they are refused with 429.
+/// The maximum number of reads that wait for the next round. Beyond it, reads are refused with 429.
 const QUEUE_READS_MAX: usize = 8192;
 
-/// A round that is not answered by then has failed; its readers try again until their own deadline.
+/// The time after which an unanswered round fails. Its readers retry until their own deadlines.
 pub const ROUND_TIMEOUT: Duration = Duration::from_millis(1000);
-/// Where that is longer: a follower asks the leader, who asks a majority, and each may have to dial first.
+/// The network round trips that a round may need: a follower asks the leader, the leader asks a majority, and each may
+/// have to dial first. A follower's call to the leader uses this as its time-out if it exceeds `ROUND_TIMEOUT`.
 pub const ROUND_ROUND_TRIPS: u32 = 6;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ReadIndexError {
     /// The queue is full.
     Overloaded,
-    /// No leader, or it could not confirm that it leads: worth another try.
+    /// There is no leader, or it could not confirm that it leads. The read can be retried.
     NotConfirmed(String),
 }
 
 type Answer = Result<LogId, ReadIndexError>;
 
-/// Runs one round: asks the local core if this node leads, else the leader.
+/// Runs one round: on the local Raft core if this node leads, and otherwise by a call to the leader.
 pub type Round = Arc<dyn Fn() -> BoxFuture<'static, Result<LogId, String>> + Send + Sync>;
 
 #[derive(Clone)]
@@ -44,16 +45,16 @@ pub struct ReadIndex {
 impl ReadIndex {
     pub fn start(round: Round, on_fatal: FatalHook) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_READS_MAX);
-        spawn_vital("the reads", on_fatal, run_rounds(waiting, round));
+        spawn_vital("the read index task", on_fatal, run_rounds(waiting, round));
         Self { queue }
     }
 
-    /// The entry that must be applied before a read that began now may be answered.
+    /// Returns the entry that must be applied before a read that begins now may be answered.
     pub async fn get(&self) -> Answer {
         let (tx, rx) = oneshot::channel();
         self.queue.try_send(tx).map_err(|error| match error {
             mpsc::error::TrySendError::Full(_) => ReadIndexError::Overloaded,
-            mpsc::error::TrySendError::Closed(_) => ReadIndexError::NotConfirmed("the reads have stopped".to_owned()),
+            mpsc::error::TrySendError::Closed(_) => ReadIndexError::NotConfirmed("read task has stopped".to_owned()),
         })?;
         rx.await
             .unwrap_or_else(|_| Err(ReadIndexError::NotConfirmed("this node is shutting down".to_owned())))
@@ -71,7 +72,7 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
                 break;
             }
         }
-        // Taking all that wait before the round begins is what makes sharing it safe.
+        // Sharing a round is safe only because all its readers are collected before it begins.
         readers.extend(std::iter::from_fn(|| waiting.try_recv().ok()).take(QUEUE_READS_MAX));
         let answer = match tokio::time::timeout(ROUND_TIMEOUT, round()).await {
             Ok(Ok(log_id)) => Ok(log_id),
@@ -81,7 +82,7 @@ async fn run_rounds(mut waiting: mpsc::Receiver<oneshot::Sender<Answer>>, round:
             )),
         };
         for reader in readers.drain(..) {
-            // A reader whose deadline has passed is gone.
+            // Sending fails if the reader has stopped waiting.
             let _ = reader.send(answer.clone());
         }
     }
@@ -128,7 +129,7 @@ mod tests {
             async move { reads.get().await }
         });
         assert_eq!(started.recv().await, Some(1));
-        // Round 1 is in flight: these must share round 2.
+        // Round 1 is in flight, so these reads must share round 2.
         let answers = Arc::new(Mutex::new(Vec::new()));
         let late: Vec<_> = (0..3)
             .map(|_| {

@@ -1,9 +1,9 @@
-//! What one data directory still has after the majority of a cluster is gone for good, and how a new cluster begins with
-//! it.
+//! Disaster recovery: seeds a new cluster from one data directory, after a majority of the old cluster is permanently
+//! lost.
 //!
-//! All entries of the directory's log are applied, also those of which it does not know that they were committed: every
-//! acknowledged write that reached this node is among them. Where the disk has damaged the log, that costs only entries
-//! which the state lacks. The directory itself stays as it is.
+//! All entries of the directory's log are applied, including those that the node did not know to be committed. That
+//! covers every acknowledged write that reached this node. If the log is damaged, only entries that are not in the
+//! state yet can be lost. The directory itself is not modified.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -30,36 +30,36 @@ use crate::types::{Entry, EntryPayload, StoredMembership};
 use crate::versions::Supported;
 use crate::watchers::Watchers;
 
-/// Of the log, read and applied at a time.
+/// The maximum bytes of the log that are read and applied at a time.
 const READ_BYTES_MAX: usize = 4 << 20;
 
-/// A node's directory, held so that the node cannot be started meanwhile.
+/// A surviving node's data directory, locked so that the node cannot be started meanwhile.
 #[derive(Debug)]
 pub struct Survivor {
     pub dir: PathBuf,
     pub node: u64,
     pub cluster_id: Option<String>,
-    /// The voters, as far as this node had heard.
+    /// The voters of the last membership that this node knew.
     pub voters: Vec<u64>,
-    /// Where the log ends. Of two nodes, the one that is greater here has more.
+    /// The node's last entry. Of two nodes, the one with the greater value is more up to date.
     pub last: Option<LogId>,
-    /// Up to here it knew that entries were committed.
+    /// The last entry that the node knew to be committed.
     pub committed: Option<LogId>,
     /// When the last entry was written, by its leader's clock.
     pub written_ms: Option<u64>,
     pub vote: Option<Vote>,
-    /// How much of the log is in the state already.
+    /// The last entry that is already applied to the state.
     pub applied: Option<LogId>,
     pub revision: Revision,
-    /// What the disk has lost or damaged of the log, in words.
+    /// A description of any loss or damage in the log.
     pub log_lost: Option<String>,
-    /// None: none of it can be read.
+    /// `None` if the log cannot be read at all.
     log: Option<LogAtRest>,
     held: DirAtRest,
 }
 
 impl Survivor {
-    /// Reads what the directory says of itself, and changes nothing.
+    /// Locks the directory and reads its identity, state and log, without changing anything.
     pub fn hold(dir: &Path) -> anyhow::Result<Survivor> {
         let held = DirAtRest::hold(dir)?;
         let held = held.with_context(|| format!("{} is not the data directory of a node", dir.display()))?;
@@ -73,7 +73,7 @@ impl Survivor {
             false => MembershipRecord::decode(&applied.membership)?,
         };
         let needed = applied.last.map_or(0, |last| last.index + 1);
-        // The state may not have been written for a while, and the log knows who came and went.
+        // The stored state may be old, so look for newer memberships in the log.
         let mut memberships = vec![record.stored];
         let mut show = |entry: &Record| {
             if entry.id.index < needed {
@@ -94,7 +94,7 @@ impl Survivor {
         };
         let state = log.as_ref().map(|log| log.state).unwrap_or_default();
         let last = state.last.max(applied.last);
-        // What stood in entries that were cut off in the end does not count.
+        // Ignore memberships from entries that were truncated later.
         memberships.retain(|known| {
             let index = known.log_id().map(|id| id.index);
             index <= last.map(|last| last.index)
@@ -119,13 +119,13 @@ impl Survivor {
         })
     }
 
-    /// The node led when it stopped, as far as it knew: then it has all that was acknowledged until another one was
-    /// elected.
+    /// Returns whether the node considered itself the leader when it stopped. If so, it has every write that was
+    /// acknowledged before another leader was elected.
     pub fn led(&self) -> bool {
         self.vote.is_some_and(|vote| vote.committed && vote.leader == self.node)
     }
 
-    /// How many nodes of the old cluster had to confirm a write.
+    /// Returns how many nodes of the old cluster had to confirm a write.
     pub fn quorum(&self) -> usize {
         self.voters.len() / 2 + 1
     }
@@ -141,17 +141,18 @@ fn written_ms(entry: &Record) -> Option<u64> {
 /// What was recovered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recovered {
-    /// Entries of the log that were not in the state yet.
+    /// The number of log entries that the recovery applied to the state.
     pub entries: u64,
-    /// The last entry that is in it now.
+    /// The last entry in the recovered state.
     pub last: Option<LogId>,
-    /// Why the rest of the log is not.
+    /// Why the rest of the log was not applied, if any of it was left out.
     pub left_out: Option<String>,
-    /// Files that the state names and none of the directories has.
+    /// The number of files that the state references but none of the directories has.
     pub files_lost: u64,
 }
 
-/// Fills `into` with all that the survivor has, as the beginning of a new cluster. Files come from any of `all`.
+/// Creates the seed of a new cluster in `into`, from the survivor's state and log. Files are taken from any directory
+/// in `all`.
 pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_us: u64) -> anyhow::Result<Recovered> {
     let cluster = survivor.cluster_id.as_deref().unwrap_or("unknown");
     let from = format!("node {} of cluster {cluster}", survivor.node);
@@ -185,7 +186,7 @@ pub async fn recover(survivor: &Survivor, all: &[Survivor], into: &Path, begins_
     })
 }
 
-/// Returns how many are missing.
+/// Copies the files that the state references from the survivors to `into`. Returns how many are missing.
 fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Result<u64> {
     let into = FileDir::open(into)?;
     let mut lost = 0;
@@ -194,7 +195,7 @@ fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Re
             match into.adopt(&FileDir::at_rest(&survivor.held.files_dir()), content) {
                 Ok(true) => return Ok(()),
                 Err(error) if error.kind() == std::io::ErrorKind::StorageFull => return Err(error),
-                // One picture on a failing disk must not stop the recovery.
+                // One unreadable file on a failing disk must not stop the recovery.
                 Ok(false) | Err(_) => {}
             }
         }
@@ -205,7 +206,7 @@ fn adopt_files(all: &[Survivor], state: &RocksState, into: &Path) -> std::io::Re
     Ok(lost)
 }
 
-/// Applies what the log has beyond the state. After an error the state ends with some entry before it.
+/// Applies the log entries that the state lacks. After an error, the state ends at some entry before the failed one.
 async fn apply_log(
     survivor: &Survivor,
     state: &RocksState,
@@ -221,7 +222,7 @@ async fn apply_log(
             log.entries.start
         );
     }
-    // All that is read is on disk.
+    // The whole log is already on disk, so apply never has to wait for a flush.
     let (_flushed, flushed) = watch::channel(log.state.last);
     let mut machine = Machine::open(
         state.clone(),
@@ -261,7 +262,7 @@ mod tests {
         }
     }
 
-    /// The directory of a node whose log has entries 0 to 499, fifty in a segment, of which the sixth is damaged.
+    /// Creates a node's directory whose log has entries 0 to 499, fifty per segment. The sixth segment is damaged.
     fn damaged(dir: &Path, applied: Option<u64>) {
         let node = NodeDir::open(dir, 1).unwrap();
         let options = LogOptions {

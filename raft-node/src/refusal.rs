@@ -1,5 +1,5 @@
-//! What a node does when it finds that it must not take part any more (see [`crate::peers::confirmed`]): it stops serving,
-//! marks its directory, tells its peers, and ends.
+//! Shuts down a node that must not take part in its cluster any more (see [`crate::peers::confirmed`]). The node stops
+//! serving, marks its directory, notifies its peers, and exits.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +14,10 @@ use crate::peers::confirmed::Refusal;
 use crate::peers::frame::{PROTOCOL_REPORTS, Request};
 use crate::tasks::run_blocking;
 
-/// The node ends after this time, whether or not its disk and its peers have answered.
+/// The node exits after this time, even if its disk or its peers have not responded.
 const END_WITHIN: Duration = Duration::from_secs(3);
 
-/// Waits for a refusal. `dir` is none for a node whose stores are in memory.
+/// Waits until this node is refused, then shuts it down. `dir` is `None` if the node's stores are in memory.
 pub(crate) async fn end_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir: Option<Arc<NodeDir>>) {
     let refusal = core.book.confirmations.refused().await;
     core.stopping.cancel();
@@ -39,7 +39,8 @@ pub(crate) async fn end_when_refused<S: StateStore>(core: Arc<NodeCore<S>>, dir:
     (core.on_fatal)(message);
 }
 
-/// The peer shows the refusal in its status and metrics. A peer that misses it sees only a node that is down.
+/// Notifies a peer, which then shows the refusal in its status and metrics. A peer that misses the notice only sees
+/// that this node is down.
 async fn tell<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refusal) {
     let Ok(connection) = core.pool.connection(peer, Purpose::Bootstrap, END_WITHIN).await else {
         return;
@@ -56,7 +57,7 @@ async fn tell<S: StateStore>(core: &NodeCore<S>, peer: u64, refusal: Refusal) {
     }
 }
 
-/// What the operator reads, now and at each later start.
+/// Builds the message that the operator sees now and at every later start.
 fn message(id: u64, refusal: Refusal) -> String {
     let advice = match refusal {
         Refusal::RolledBack { .. } => {

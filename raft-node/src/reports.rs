@@ -1,5 +1,6 @@
-//! Twice a second every node asks every other member for a report: its clock, what it has applied, and what the members
-//! have confirmed. So a node learns that its clock is wrong, that it is behind, or that it has gone back in time.
+//! Twice a second, every node asks every other member for a report: its clock, its last applied entry, and the progress
+//! that the members have confirmed. From these, a node learns whether its clock is wrong, it is behind, or its data has
+//! gone back in time.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -20,9 +21,9 @@ use crate::peers::pool::SILENCE_MAX;
 use crate::peers::resolver;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
-/// A node is behind if it lacks more committed entries than this,
+/// A node is behind if it lacks more committed entries than this.
 pub(crate) const LAG_ENTRIES_MAX: u64 = 1024;
-/// or if it has lacked one for longer than this.
+/// A node is also behind if it has lacked a committed entry for longer than this.
 const LAG_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -31,24 +32,24 @@ pub struct Report {
     /// The machine's own clock, uncorrected.
     wall_ms: u64,
     applied: Option<LogId>,
-    /// Why the node is not current, if it is not.
+    /// Why the node is behind, or `None` if it is up to date.
     behind: Option<String>,
-    /// By store id.
+    /// The progress that each member has confirmed, by store id.
     confirmed: BTreeMap<u128, Progress>,
 }
 
 /// What the peers have reported. Each map has at most one entry for each member.
 #[derive(Debug, Default)]
 pub(crate) struct Reports {
-    /// Held for a look-up, never across an await.
+    /// The lock is held only for a look-up, never across an await.
     known: Mutex<Known>,
 }
 
 #[derive(Debug, Default)]
 struct Known {
-    /// Peers that answered the last question and said that they are behind.
+    /// The peers whose reply to the last request said that they are behind, with the reason.
     behind: BTreeMap<u64, String>,
-    /// Peers that said that they are refused, and when.
+    /// The peers that announced that they are refused, with the reason and the time.
     refused: BTreeMap<u64, (String, Instant)>,
     /// The newest entry that any peer has applied.
     newest: Option<LogId>,
@@ -57,7 +58,7 @@ struct Known {
 }
 
 impl Reports {
-    /// Why a node that has applied this entry is not current, if it is not.
+    /// Returns why a node whose last applied entry is `applied` is behind, or `None` if it is up to date.
     pub(crate) fn behind(&self, applied: Option<LogId>) -> Option<String> {
         let known = self.known();
         let newest = known.newest.filter(|newest| Some(*newest) > applied)?.index;
@@ -69,7 +70,7 @@ impl Reports {
             .then(|| format!("it is behind: it has applied {index} of {newest} committed entries"))
     }
 
-    /// Why this peer does not count as current, by its own account.
+    /// Returns why this peer is refused or behind, according to its own messages.
     pub(crate) fn problem(&self, peer: u64) -> Option<String> {
         let known = self.known();
         match known.refused.get(&peer) {
@@ -78,7 +79,7 @@ impl Reports {
         }
     }
 
-    /// The peers that are refused, with the reason.
+    /// Returns the peers that are refused, with the reason.
     pub(crate) fn refused(&self) -> BTreeMap<u64, String> {
         let known = self.known();
         let reasons = known.refused.iter().map(|(id, (reason, _))| (*id, reason.clone()));
@@ -89,13 +90,14 @@ impl Reports {
         self.known().refused.insert(peer, (reason, Instant::now()));
     }
 
-    /// Takes in the answer to a question that was sent at `asked`. None: the peer gave no report.
+    /// Processes the reply to a request that was sent at `asked`. `report` is `None` if the peer sent none.
     fn update(&self, peer: u64, report: Option<&Report>, asked: Instant, applied: Option<LogId>) {
         let mut known = self.known();
         known.behind.remove(&peer);
         let Some(report) = report else { return };
         known.behind.extend(report.behind.clone().map(|why| (peer, why)));
-        // A refused node gives no report. So the refusal was of a clone, or the right directory is back.
+        // A refused node sends no reports. So a later report means that a clone was refused, or that the right
+        // directory is back.
         known.refused.retain(|id, (_, at)| *id != peer || *at >= asked);
         known.newest = known.newest.max(report.applied);
         if known.awaited.is_none_or(|(entry, _)| Some(entry) <= applied) {
@@ -127,15 +129,15 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// A peer says that it is refused and ends.
+    /// Handles a peer's notice that it is refused and is exiting.
     pub(crate) fn peer_is_refused(&self, peer: u64, reason: String) {
-        tracing::error!(peer, %reason, "a node is refused and ends; replace it, unless it is a clone of one that runs");
+        tracing::error!(peer, %reason, "a node is refused and exits; replace it, unless it is a clone of a live node");
         if self.book.known_store(peer).is_some() {
             self.reports.set_refused(peer, reason);
         }
     }
 
-    /// Asks all other members at once.
+    /// Asks all other members for their reports, concurrently.
     pub(crate) async fn collect_reports(&self, within: Duration) {
         let peers = self.book.members().into_keys().filter(|id| *id != self.book.id);
         let asked = peers.map(|peer| async move {
@@ -145,7 +147,7 @@ impl<S: StateStore> NodeCore<S> {
             self.reports.update(peer, report.as_ref(), asked, applied);
             for (store, progress) in report.into_iter().flat_map(|report| report.confirmed) {
                 match store == self.book.store_id {
-                    // `refusal` acts on a failed check.
+                    // The result can be dropped, because the `refusal` module reacts to a failed check.
                     true => drop(self.book.confirmations.check_progress(peer, progress)),
                     false => self.book.confirmations.record(store, progress),
                 }
@@ -154,7 +156,7 @@ impl<S: StateStore> NodeCore<S> {
         join_all(asked).await;
     }
 
-    /// None: the peer is silent, or runs a build without reports.
+    /// Asks one peer for its report. Returns `None` if the peer does not reply, or its build does not support reports.
     async fn ask_for_report(&self, peer: u64, within: Duration) -> Option<Report> {
         let begun = Instant::now();
         let connection = self.pool.connection(peer, Purpose::Control, within).await.ok()?;
@@ -170,8 +172,9 @@ impl<S: StateStore> NodeCore<S> {
                 self.time.measured(peer, report.wall_ms, sent);
                 Some(report)
             }
-            // The next election must not find a dead connection between followers. Those of the leader are left to
-            // heartbeats and reads, which end all of them together (see `Pool::call`).
+            // Close a silent connection between followers, so that the next election does not use a dead one.
+            // Connections to and from the leader are left to heartbeats and reads, which close all of a peer's
+            // connections together (see `Pool::call`).
             Err(CallError::Timeout(_))
                 if connection.silent_for() >= SILENCE_MAX && !self.leads() && self.leader_hint() != Some(peer) =>
             {
@@ -183,7 +186,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-/// Asks at the start, whenever the members change, and at a fixed interval.
+/// Collects reports at startup, whenever the members change, and at a fixed interval.
 pub(crate) async fn collect_reports_regularly<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut news = core.book.news();
     loop {

@@ -1,5 +1,6 @@
-//! How far the other members are, and whether this node's timers fit that: openraft drops a heartbeat that is not
-//! answered within the heartbeat interval, and then a quiet cluster elects one leader after the other.
+//! Measures the round trip to each member, and warns if this node's timers are too short for it. openraft drops a
+//! heartbeat that is not answered within the heartbeat interval, so an idle cluster would then keep electing new
+//! leaders.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard};
@@ -7,24 +8,25 @@ use std::time::Duration;
 
 use crate::config::{Config, ROUND_TRIP_MS_MAX, Timers};
 
-/// The shortest of so many counts: the others may have waited for a busy machine.
+/// The number of measurements kept per peer. Only the shortest counts, because a busy machine may have delayed the
+/// others.
 const RECENT: usize = 5;
-/// With fewer nothing is said.
+/// The minimum number of measurements for giving advice.
 const ENOUGH: usize = 3;
-/// What is advised is a little longer than what was measured.
+/// The advised round trip is the next multiple of this above the measured one.
 const STEP_MS: u64 = 10;
 
 #[derive(Debug)]
 pub struct RoundTrips {
     heartbeat_interval: Duration,
-    /// Held for a copy only, never across an await.
+    /// The lock is held only briefly, never across an await.
     recent: Mutex<Recent>,
 }
 
 #[derive(Debug, Default)]
 struct Recent {
     by_peer: BTreeMap<u64, VecDeque<Duration>>,
-    /// The longest that an operator was told of.
+    /// The longest round trip that has been advised so far.
     told_ms: u64,
 }
 
@@ -36,12 +38,12 @@ impl RoundTrips {
         }
     }
 
-    /// The longest round trip that the timers are made for.
+    /// Returns the longest round trip that the timers are designed for.
     pub fn expected(&self) -> Duration {
         self.heartbeat_interval / 3
     }
 
-    /// A peer answered something that it knows at once.
+    /// Records the duration of a request that the peer could answer immediately.
     pub fn measured(&self, peer: u64, took: Duration) {
         let mut recent = self.recent();
         let of_peer = recent.by_peer.entry(peer).or_default();
@@ -51,7 +53,8 @@ impl RoundTrips {
         of_peer.push_back(took);
     }
 
-    /// What an operator should know, once for each round trip that is longer than the ones before.
+    /// Returns a warning for the operator if a peer is too far away for the timers. Warns again only if the round trip
+    /// grows.
     pub fn advice(&self) -> Option<String> {
         let mut recent = self.recent();
         let shortest = |of_peer: &VecDeque<Duration>| of_peer.iter().min().copied().filter(|_| of_peer.len() >= ENOUGH);
@@ -60,7 +63,7 @@ impl RoundTrips {
             .iter()
             .filter_map(|(peer, of_peer)| Some((shortest(of_peer)?, *peer)));
         let (took, peer) = far.max()?;
-        // Some that are a little longer than planned do no harm.
+        // A round trip slightly above the expected one does no harm.
         if took * 2 <= self.heartbeat_interval {
             return None;
         }
@@ -72,7 +75,7 @@ impl RoundTrips {
         recent.told_ms = advised;
         if advised > ROUND_TRIP_MS_MAX {
             return Some(format!(
-                "node {peer} is {ms} ms away, there and back: the nodes of a cluster should be within {ROUND_TRIP_MS_MAX} ms"
+                "node {peer} is {ms} ms away (round trip): all nodes should be within {ROUND_TRIP_MS_MAX} ms"
             ));
         }
         let Timers {
@@ -81,7 +84,7 @@ impl RoundTrips {
             election_timeout_max_ms,
         } = Timers::of_round_trip(advised);
         Some(format!(
-            "node {peer} is {ms} ms away, there and back, which is too far for a heartbeat every {} ms: leaders will \
+            "node {peer} is {ms} ms away (round trip), which is too far for a heartbeat every {} ms: leaders will \
              change for no reason. Start all nodes with --round-trip-ms {advised} (heartbeats every \
              {heartbeat_interval_ms} ms, elections after {election_timeout_min_ms} to {election_timeout_max_ms} ms)",
             self.heartbeat_interval.as_millis()
@@ -114,9 +117,9 @@ mod tests {
         let round_trips = round_trips();
         measure(&round_trips, 2, &[1, 1, 1]);
         measure(&round_trips, 3, &[62, 61]);
-        assert_eq!(round_trips.advice(), None, "too few");
+        assert_eq!(round_trips.advice(), None, "too few measurements");
         measure(&round_trips, 3, &[90]);
-        let advice = round_trips.advice().expect("it is far");
+        let advice = round_trips.advice().expect("node 3 is too far away");
         assert!(advice.contains("node 3 is 61 ms away"), "{advice}");
         assert!(
             advice.contains("--round-trip-ms 70 (heartbeats every 210 ms"),
@@ -127,7 +130,7 @@ mod tests {
         assert!(
             round_trips
                 .advice()
-                .expect("it is farther now")
+                .expect("the round trip has grown")
                 .contains("--round-trip-ms 150")
         );
     }

@@ -1,5 +1,5 @@
-//! tokio as openraft sees it, with one difference: its random numbers, which only spread elections and snapshots, come from
-//! a seed where somebody gave one. That is what makes a simulation repeat itself.
+//! openraft's tokio runtime, with one difference: its random numbers can come from a seed, which makes simulations
+//! reproducible. They are used only to spread elections and snapshots over time.
 
 use std::cell::RefCell;
 use std::convert::Infallible;
@@ -15,16 +15,16 @@ use rand::{Rng, SeedableRng};
 type Tokio = TokioRuntime;
 
 thread_local! {
-    /// None: the system's.
+    /// This thread's seeded generator, or `None` to use the default one.
     static SEEDED: RefCell<Option<StdRng>> = const { RefCell::new(None) };
 }
 
-/// From now on all random numbers of the cores that run on this thread follow from `seed`. For simulations.
+/// Derives all later random numbers of the Raft cores on this thread from `seed`. For simulations.
 pub fn seed_this_thread(seed: u64) {
     SEEDED.set(Some(StdRng::seed_from_u64(seed)));
 }
 
-/// The random numbers of the thread it is asked on.
+/// A random number generator that uses the calling thread's seed, if it has one.
 #[derive(Debug, Clone, Copy)]
 pub struct Dice;
 
@@ -54,7 +54,7 @@ impl TryRng for Dice {
     }
 }
 
-/// Never made: openraft calls its functions.
+/// The runtime type for openraft. The node never creates an instance; openraft only calls its associated functions.
 #[derive(Debug)]
 pub struct Runtime(Tokio);
 

@@ -1,4 +1,4 @@
-//! The node's search index: what it follows, and its metrics.
+//! Starts the node's search index, connects it to the state, and exports its metrics.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::node::NodeCore;
 
 const MEASURE_EVERY: Duration = Duration::from_secs(1);
 
-/// None: this node is not to search.
+/// Starts the search index. If search is turned off, removes any old index and returns `None`.
 pub(crate) fn start<S: StateStore>(
     config: &Config,
     core: &Arc<NodeCore<S>>,
@@ -28,7 +28,7 @@ pub(crate) fn start<S: StateStore>(
 ) -> anyhow::Result<Option<Running>> {
     let dir = node_dir.search_dir();
     if !config.search {
-        // An index that nobody follows would keep the words of redacted messages.
+        // An index that is not updated would keep the words of redacted messages.
         if let Err(error) = aside(|| std::fs::remove_dir_all(&dir))
             && error.kind() != ErrorKind::NotFound
         {
@@ -36,9 +36,9 @@ pub(crate) fn start<S: StateStore>(
         }
         return Ok(None);
     }
-    // A store belongs to one cluster for good, so its id stands for both.
+    // A store never changes its cluster, so the store id identifies both.
     let mut options = Options::new(dir, node_dir.identity().store_id);
-    // An index that falls behind the journal's start must be built again.
+    // Keep the index well within the journal's retention: if it falls behind the journal's start, it must be rebuilt.
     options.behind_max = options
         .behind_max
         .min(Duration::from_secs(config.journal_age_max_s) / 4);
@@ -74,7 +74,7 @@ fn measure(search: Search, registry: &Registry, metrics: &Metrics) -> prometheus
     )?;
     let failures = IntCounter::new(
         "quorate_search_failures_total",
-        "Times that the search index was closed or thrown away.",
+        "Times that the search index was closed or discarded.",
     )?;
     registry.register(Box::new(failures.clone()))?;
     let disk = metrics.disk_bytes.with_label_values(&["search"]);

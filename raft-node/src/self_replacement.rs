@@ -1,7 +1,8 @@
-//! `--replace-if-empty`: a node whose directory is empty takes the place of the member at its own address, under a new id.
-//! It is for pods and containers that come back with the same name and settings after their disk was lost.
+//! `--replace-if-empty`: a node whose directory is empty replaces the member at its own address, under a new id. This
+//! is for pods and containers that restart with the same name and settings after losing their disk.
 //!
-//! The node only asks. The leader makes the change as for `quorate node replace`: with a majority, and one at a time.
+//! The node only requests the change. The leader makes it as for `quorate node replace`: with a majority, and one
+//! change at a time.
 
 use std::path::Path;
 use std::time::Duration;
@@ -14,25 +15,28 @@ use crate::config::{Config, Tls};
 use crate::following::IdRefused;
 use crate::join::client;
 
-/// Each successor's id is greater by this, so it ends with the same digits and leaves the small ids to added nodes.
+/// The difference between a node's id and its replacement's. The id keeps its last digits, and small ids stay free for
+/// added nodes.
 const ID_STEP: u64 = 100;
-/// At the first start of a cluster nobody answers, and the node must go on to start.
+/// How long to wait for the other nodes. At a cluster's first start none of them answers, and this node must start
+/// anyway.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
-/// A file in the data directory: the cluster has refused the node's id at its last start.
+/// A marker file in the data directory: the cluster refused the node's id at its last start.
 const ID_REFUSED: &str = "ID_REFUSED";
-/// A file in the data directory: the node has taken a new id, and then found no cluster to join.
+/// A marker file in the data directory: the node took a new id, and then found no cluster to join.
 const NO_CLUSTER: &str = "NO_CLUSTER";
 
-/// The cluster that refused the configured id is gone, or was another one. The other nodes wait for that id.
+/// The error for a node that took a new id, while the other nodes wait for its configured id to bootstrap a new
+/// cluster. The cluster that refused that id is gone, or was a different one.
 #[derive(Debug, thiserror::Error)]
 #[error("this node has taken a new id, but all other nodes wait to begin a new cluster")]
 pub(crate) struct NoCluster;
 
-/// Gives the configuration the id that the node has to take, and makes the node join if that is a new one.
+/// Chooses the node's id and returns the updated configuration. With a new id, the node joins instead of bootstrapping.
 ///
-/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`note_end`] marks its
-/// directory, and the next start takes a new id. Without that mark a directory keeps its id: it may be that of a member
-/// which has not heard from its leader yet.
+/// A node that cannot reach the cluster now starts under its configured id. Its peers then refuse it, [`note_end`]
+/// marks its directory, and the next start takes a new id. A directory without that marker keeps its id, because it may
+/// belong to a member that its leader has not contacted yet.
 pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     check(&config)?;
     let others = config.initial_cluster.iter().filter(|member| member.id != config.id);
@@ -68,7 +72,7 @@ pub(crate) async fn choose_id(mut config: Config) -> anyhow::Result<Config> {
     Ok(config)
 }
 
-/// Marks the directory if the node has ended because it needs another id, and adds that to the error.
+/// If the node stopped because it needs another id, writes a marker file and adds advice to the error.
 pub(crate) fn note_end(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
     let (mark, next_id) = match (error.is::<IdRefused>(), error.is::<NoCluster>()) {
         (true, _) => (ID_REFUSED, "a new id"),
@@ -79,11 +83,11 @@ pub(crate) fn note_end(data_dir: &Path, error: anyhow::Error) -> anyhow::Error {
         Ok(()) => error.context(format!(
             "start this node again: if its directory holds no data, it then takes {next_id}"
         )),
-        Err(cause) => error.context(format!("failed to note that this node needs {next_id}: {cause}")),
+        Err(cause) => error.context(format!("failed to record that this node needs {next_id}: {cause}")),
     }
 }
 
-/// Whether the setting can be used with these other settings.
+/// Checks that `--replace-if-empty` is compatible with the other settings.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     if config.initial_cluster.len() < 3 || !config.join.is_empty() {
         bail!("replace-if-empty: it needs an --initial-cluster of at least three nodes, and no --join");
@@ -96,12 +100,12 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The id that an earlier start took in place of the configured one, if the data directory has such an id.
+/// Returns the id that an earlier start took in place of the configured one, if the data directory has such an id.
 pub fn successor_in_directory(config: &Config) -> Option<u64> {
     NodeDir::node_id_in(&config.data_dir).filter(|id| *id > config.id && (id - config.id).is_multiple_of(ID_STEP))
 }
 
-/// The greatest id that the cluster has at this node's peer address. None also if no cluster answers.
+/// Returns the greatest member id at this node's peer address, or `None` if there is none or no cluster answers.
 async fn member_at_own_address(config: &Config, urls: &[String]) -> anyhow::Result<Option<u64>> {
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
     let answers = ask_each(urls, token, &config.tls).await?;
@@ -110,7 +114,7 @@ async fn member_at_own_address(config: &Config, urls: &[String]) -> anyhow::Resu
     Ok(at_own_address.map(|member| member.id).max())
 }
 
-/// The cluster as each node sees it. Nodes that do not answer in time are left out.
+/// Asks each node for its view of the cluster. Nodes that fail or do not answer in time are left out.
 pub(crate) async fn ask_each(urls: &[String], token: Option<String>, tls: &Tls) -> anyhow::Result<Vec<Cluster>> {
     let ask = |url| {
         let client = client(std::slice::from_ref(url), token.clone(), tls);
@@ -125,7 +129,8 @@ pub(crate) async fn ask_each(urls: &[String], token: Option<String>, tls: &Tls) 
         .collect())
 }
 
-/// The other members at this peer address: the voter, and a learner that was to replace it and no longer answers.
+/// Returns the other members at this peer address: the voter, and an unreachable learner from an earlier attempt to
+/// replace it.
 pub(crate) fn predecessors(cluster: &Cluster, id: u64, peer_addr: &str) -> (Option<u64>, Option<u64>) {
     let others = || {
         cluster

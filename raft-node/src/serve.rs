@@ -1,4 +1,4 @@
-//! How a process comes up and goes down.
+//! Startup and shutdown of a node's process.
 
 use std::os::fd::AsFd;
 use std::path::Path;
@@ -46,28 +46,28 @@ use crate::stores::open_stores;
 use crate::supervisor::Supervisor;
 use crate::tasks::tell_last;
 
-/// Kept beyond what the API gives to requests in progress, so that it is the API that ends them, and then tells the audit
-/// of them.
+/// Extra time beyond the API's grace period for requests in progress, so that the API itself cancels them and then
+/// records them in the audit.
 const DRAIN_MARGIN: Duration = Duration::from_secs(2);
-/// No disk that will ever answer takes so long over a synced write.
+/// The time after which an unfinished sync means that the disk hangs permanently. No working disk takes this long.
 const HUNG_FOR_GOOD: Duration = Duration::from_secs(30);
-/// A process that cannot go on has ended by then, one way or the other.
+/// The time that the process has to exit after a fatal error, before it kills itself.
 const END_WITHIN: Duration = Duration::from_secs(5);
 /// How often sizes on disk and in memory are measured.
 const MEASURE_EVERY: Duration = Duration::from_secs(1);
-/// Connections that wait to be accepted; the kernel's `somaxconn` caps it. Beyond it a client waits a second and tries again.
+/// The maximum number of connections that wait to be accepted, capped by the kernel's `somaxconn`. Beyond it, a client
+/// waits a second and retries.
 const BACKLOG: i32 = 4096;
 
 type Core = NodeCore<RocksState>;
 
-/// Runs a node until a signal ends it (`Ok`) or it cannot go on (`Err`). `lines_dropped` says how many lines could not be
-/// logged since the process started.
+/// Runs a node until it gets a signal (`Ok`) or a fatal error (`Err`). `lines_dropped` returns how many log lines have
+/// been dropped since the process started.
 pub async fn run(config: Config, lines_dropped: impl Fn() -> u64 + Send + Sync + 'static) -> anyhow::Result<()> {
     run_as(Joining::Added, config, lines_dropped).await
 }
 
-/// As [`run`], but a node whose directory is empty takes the place of the member at its own address
-/// (see [`self_replacement`]).
+/// Like [`run`], but a node whose directory is empty replaces the member at its own address (see [`self_replacement`]).
 pub async fn run_replacing_if_empty(
     config: Config,
     lines_dropped: impl Fn() -> u64 + Send + Sync + 'static,
@@ -86,12 +86,12 @@ async fn run_as(
     let (fatal_tx, mut fatal_rx) = mpsc::unbounded_channel::<String>();
     let on_fatal: FatalHook = Arc::new(move |reason: String| {
         end_for_sure(reason.clone());
-        // The first reason ends the process; nobody is left to hear the others.
+        // The first reason stops the process, so later ones may find no receiver.
         let _ = fatal_tx.send(reason);
     });
 
     let audit = config.audit.as_ref().map(Output::open).transpose()?;
-    // Addresses first: a port that is taken is the commonest mistake, and nothing is touched yet.
+    // Bind the addresses before touching the data directory, because a port in use is the most common mistake.
     let client_listener = listen(config.client_addr, "client").await?;
     let peer_listener = listen(config.peer_addr, "peer").await?;
 
@@ -105,7 +105,7 @@ async fn run_as(
         file_quota_bytes: config.file_quota,
         ..Limits::default()
     };
-    // Before the stores, which size their own use of descriptors by the limit.
+    // This must precede opening the stores, which size their use of file descriptors by the limit.
     descriptors::fit(&mut limits);
 
     let node_dir = Arc::new(NodeDir::open(&config.data_dir, config.id)?);
@@ -163,7 +163,7 @@ async fn run_as(
             metrics: metrics.peers.clone(),
             supervisor: supervisor.clone(),
         };
-        // It may wait for the other nodes for days.
+        // The node may wait for the other nodes for days, so it serves HTTP and handles signals meanwhile.
         let (waits_for, missing) = watch::channel(Vec::new());
         let home = Home {
             node: config.id,
@@ -173,7 +173,7 @@ async fn run_as(
         let cluster_id = tokio::select! {
             founded = found_reporting_to(waits_for, &config, founder, &mut peer_listener, &state, &log) => founded?,
             signal = termination.next() => {
-                tracing::info!(signal, "the node stops before its cluster has begun");
+                tracing::info!(signal, "stopping before the cluster was bootstrapped");
                 log.close();
                 return Ok(());
             }
@@ -224,14 +224,14 @@ async fn run_as(
 
     tokio::select! {
         reason = fatal_rx.recv() => {
-            // Nothing is waited for: what is not durable now was never acknowledged. (RocksDB flushes the state when it is closed,
-            // and `end_for_sure` bounds that.)
+            // Exit without waiting for anything: a write that is not durable yet was never acknowledged. (RocksDB
+            // flushes the state when it is closed, and `end_for_sure` limits the time for that.)
             let reason = reason.unwrap_or_else(|| "the node stopped for no stated reason".to_owned());
             return Err(core.fatal_error(reason));
         }
         ended = &mut http => {
             ended.context("the HTTP server panicked")?.context("the HTTP server failed")?;
-            bail!("the HTTP server ended");
+            bail!("the HTTP server stopped unexpectedly");
         }
         signal = termination.next() => tracing::info!(signal, "shutting down"),
     }
@@ -239,7 +239,7 @@ async fn run_as(
     if let Some(supervisor) = &supervisor {
         supervisor.say_stopping();
     }
-    // A second signal does not wait.
+    // A second signal aborts the graceful shutdown.
     let shut_down = async {
         audit.finish().await;
         shut_down(&core, &stop_http, &stop_peers, http, drain_timeout).await;
@@ -276,7 +276,7 @@ fn spawn_http(
     }
 }
 
-/// Serves HTTP on a copy of the listener, with metrics of its own, until the result is dropped.
+/// Serves HTTP on a copy of the listener, with separate metrics, until the returned guard is dropped.
 fn serve_meanwhile(
     config: &Config,
     listener: &TcpListener,
@@ -298,25 +298,26 @@ fn serve_meanwhile(
     Ok(stop.drop_guard())
 }
 
-/// Ends the process even if a thread hangs in the kernel, on a disk that never answers: the way out
-/// through `main` waits for all threads, because RocksDB's must not be at work while statics are taken down.
+/// Kills the process if it is still running after `END_WITHIN`, for example because a thread hangs in the kernel on a
+/// dead disk. The normal exit through `main` waits for all threads, because RocksDB's must not run while statics are
+/// destroyed.
 fn end_for_sure(reason: String) {
     let watchdog = std::thread::Builder::new().name("last-resort".to_owned());
     let spawned = watchdog.spawn(move || {
         std::thread::sleep(END_WITHIN);
         tell_last(format!("quorate: {reason}; a thread hangs, so the process is killed"));
-        // Nothing of this process runs any more after it, unlike with `abort` or `exit`.
+        // Unlike `abort` or `exit`, SIGKILL runs no more code of this process.
         let _ = nix::sys::signal::raise(nix::sys::signal::Signal::SIGKILL);
     });
     if let Err(error) = spawned {
-        tracing::warn!(%error, "nobody watches whether the process ends");
+        tracing::warn!(%error, "failed to start the watchdog that kills a hanging process");
     }
 }
 
-/// A disk that hangs may take along the threads of the runtime, and with them the watch that hands leadership
-/// over (see `disk`). This one has a thread of its own.
+/// A watchdog that stops the node if a log write hangs. It has its own thread, because a hanging disk can block all
+/// threads of the runtime, including the task that hands over leadership (see `disk`).
 struct HangWatch {
-    /// Closed to end the thread.
+    /// Dropping this sender stops the thread.
     stop: Option<std::sync::mpsc::Sender<()>>,
     thread: Option<std::thread::JoinHandle<()>>,
 }
@@ -329,7 +330,7 @@ impl HangWatch {
                 if log.oldest_unsynced().is_some_and(|age| age >= HUNG_FOR_GOOD) {
                     let seconds = HUNG_FOR_GOOD.as_secs();
                     on_fatal(format!(
-                        "the disk hangs: a write of the log has not come back within {seconds} s"
+                        "the disk hangs: a write of the log has not completed within {seconds} s"
                     ));
                     return;
                 }
@@ -345,17 +346,17 @@ impl HangWatch {
 
 impl Drop for HangWatch {
     fn drop(&mut self) {
-        // It owns a handle of the log, which must be closed before the process ends.
+        // Stop the thread, because it owns a handle of the log, which must be closed before the process exits.
         drop(self.stop.take());
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("the watch for a hanging disk has panicked");
+            tracing::error!("the disk watchdog has panicked");
         }
     }
 }
 
-/// How clients are served, and how peers are reached.
+/// Sets up TLS for clients, if it is configured, and the transport for peers.
 fn open_tls(config: &Config, registry: &Registry) -> anyhow::Result<(Option<ServerTls>, SharedTransport)> {
     let (tls, metrics) = (&config.tls, TlsMetrics::new(registry));
     let client = match &tls.client {
@@ -390,7 +391,7 @@ async fn shut_down(
     core.stopping.cancel();
     stop_http.cancel();
     if tokio::time::timeout(drain_timeout, http).await.is_err() {
-        tracing::warn!("requests were still in progress when their time was up");
+        tracing::warn!("requests were still in progress at the end of the shutdown grace period");
     }
     if let Err(error) = core.raft.shutdown().await {
         tracing::warn!(%error, "the Raft core did not stop cleanly");
@@ -398,7 +399,7 @@ async fn shut_down(
     stop_peers.cancel();
 }
 
-/// What tells the process to end, from now on: nothing that comes while nobody waits is lost.
+/// Listens for SIGTERM and SIGINT from its creation on. A signal is kept even if no task is waiting when it arrives.
 struct Termination {
     term: Signal,
     int: Signal,
@@ -420,7 +421,7 @@ impl Termination {
     }
 }
 
-/// What is looked at now and then, for the metrics.
+/// The sources that are polled periodically to update the metrics.
 struct Gauges {
     core: Arc<Core>,
     log: DiskLog,
@@ -492,7 +493,7 @@ impl Gauges {
         metrics.disk_low.set(i64::from(core.disk.is_low()));
         let stalled_s = audit.as_ref().map_or(0, Stalled::seconds);
         metrics.audit_stalled_seconds.set(gauge(stalled_s));
-        // A state that cannot be read ends the node at its next request.
+        // An error can be ignored here: an unreadable state stops the node at its next request.
         if let Ok(newest) = core.state.read(newest_backups) {
             backups.set(newest);
         }
@@ -525,17 +526,17 @@ impl Gauges {
         let lately = lines_dropped().saturating_sub(dropped.get());
         if lately > 0 {
             dropped.inc_by(lately);
-            // Said again as long as this line is dropped too: whoever reads the log knows of each gap.
+            // If this warning is dropped too, it is counted and repeated. So the log's reader learns of every gap.
             tracing::warn!(
                 lately,
                 total = dropped.get(),
-                "log lines were dropped: nobody read them in time"
+                "log lines were dropped: the log's reader was too slow"
             );
         }
     }
 }
 
-/// Not from `statm`, which counts pages: their size differs from machine to machine.
+/// Returns the process's resident memory. It does not use `statm`, which counts pages, because the page size varies.
 fn resident_bytes(status: &Path) -> Option<u64> {
     let text = std::fs::read_to_string(status).ok()?;
     let line = text.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;

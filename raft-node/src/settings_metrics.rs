@@ -27,7 +27,7 @@ pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Resu
         ),
         (
             "quorate_fds_wanted",
-            "The limit of open files below which the node admits fewer connections.",
+            "The open file limit that the node needs. With a lower limit it admits fewer connections.",
             descriptors::wanted(&Limits::default()),
         ),
     ] {
@@ -38,7 +38,8 @@ pub(crate) fn register(config: &Config, registry: &Registry) -> prometheus::Resu
     Ok(())
 }
 
-/// The settings by which clients would notice which node they ask, or which node leads.
+/// Returns the settings that must be equal on all nodes. Otherwise clients would see different behaviour depending on
+/// which node they ask, or which node leads.
 fn shared_settings(config: &Config) -> Vec<(&'static str, String)> {
     let accounts = &config.accounts;
     let either = |is: bool, yes: &str, no: &str| if is { yes } else { no }.to_owned();
@@ -69,7 +70,8 @@ fn shared_settings(config: &Config) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// The same for the same items in any order. The items themselves may name an operator's internal hosts.
+/// Summarises a list, regardless of its order. The items are not shown, because they may name an operator's internal
+/// hosts.
 fn digest(items: impl IntoIterator<Item = impl ToString>) -> String {
     let mut items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     items.sort();

@@ -1,8 +1,8 @@
-//! Snapshots of this node: a checkpoint of the state, with what the log had made of it by then.
+//! This node's snapshots. Each is a checkpoint of the state, with its last applied entry and membership.
 //!
-//! A checkpoint shares its files with the state by hard links, so that taking one costs a flush, and
-//! keeping it costs only what the state rewrites meanwhile. One is kept, for nodes that need more of the
-//! log than there still is; the next one takes its place.
+//! A checkpoint shares its files with the state through hard links. So taking one costs a flush, and keeping it costs
+//! only the space of the files that the state rewrites meanwhile. Only the newest one is kept, for nodes that need
+//! entries that were purged from the log.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -19,8 +19,8 @@ use crate::tasks::run_blocking;
 use crate::types::{LogId, TypeConfig, to_raft_log_id};
 
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
-/// A snapshot's files go when the last one who reads them is done. None: they could not be written, and are taken when
-/// somebody asks again.
+/// A snapshot's files, which are deleted when their last reader is done. `None` if they could not be written; the next
+/// request for the snapshot tries again.
 pub type SnapshotFiles = Option<Arc<SnapshotDir>>;
 pub type Snapshot = openraft::alias::SnapshotOf<TypeConfig, SnapshotFiles>;
 
@@ -41,22 +41,22 @@ impl<S: Clone> Clone for Snapshots<S> {
 struct Shared {
     dir: PathBuf,
     taken: AtomicU64,
-    /// Held for a copy only, never across an await.
+    /// The lock is held only briefly, never across an await.
     kept: Mutex<Kept>,
 }
 
 #[derive(Default)]
 struct Kept {
     newest: Option<Snapshot>,
-    /// Taken, and not yet asked for by the core.
+    /// A snapshot from `prepare` that the Raft core has not asked for yet.
     prepared: Option<Snapshot>,
-    /// Where the state ended that was last installed by this process.
+    /// The last entry of the newest snapshot that this process has installed.
     installed: Option<LogId>,
 }
 
 impl<S: StateStore> Snapshots<S> {
-    /// Leftovers of an earlier process in `dir` are removed: the core has a new snapshot made at the start
-    /// if its log needs one.
+    /// Removes any leftovers of an earlier process from `dir`. They are not needed, because the Raft core builds a new
+    /// snapshot at startup if its log requires one.
     pub fn open(state: S, dir: &Path) -> io::Result<Self> {
         if dir.exists() {
             std::fs::remove_dir_all(dir)?;
@@ -72,8 +72,8 @@ impl<S: StateStore> Snapshots<S> {
         })
     }
 
-    /// Takes a snapshot that the core will find when it asks for one. A failure here (a full disk) leaves
-    /// everything as it was, while one that the core meets ends the node.
+    /// Takes a snapshot in advance, for the Raft core's next request. A failure here (a full disk) changes nothing,
+    /// whereas an error returned to the core would stop the node.
     pub async fn prepare(&self) -> io::Result<()> {
         let snapshot = self.take().await?;
         let mut kept = self.kept();
@@ -86,18 +86,19 @@ impl<S: StateStore> Snapshots<S> {
         Ok(())
     }
 
-    /// The state was replaced by one that ends at `installed`: what was taken before is of no use, and the
-    /// log that follows it is gone. A new one is taken when somebody wants it.
+    /// Discards all snapshots, after the state was replaced by one that ends at `installed`. They are useless, because
+    /// the log entries that follow them are gone. A new one is taken on demand.
     pub fn replaced(&self, installed: Option<log::LogId>) {
         let mut kept = self.kept();
         let before = std::mem::take(&mut *kept);
         kept.installed = installed.map(to_raft_log_id);
         drop(kept);
-        // Outside the lock: the last owner of the files removes them.
+        // Drop them outside the lock, because dropping the last reference deletes the files.
         drop(before);
     }
 
-    /// The newest snapshot; after an installation, one that is taken now.
+    /// Returns the newest snapshot. Takes one now if the newest has no files, or if there is none since an
+    /// installation.
     pub async fn current(&self) -> io::Result<Option<Snapshot>> {
         let (newest, installed) = {
             let kept = self.kept();
@@ -112,12 +113,13 @@ impl<S: StateStore> Snapshots<S> {
         Ok(newest)
     }
 
-    /// For the core, which takes a failure for the end of the node. On a full disk nothing is lost by having no files yet.
+    /// Takes a snapshot, or returns only its metadata if the files cannot be written. The Raft core would treat an
+    /// error as fatal, whereas on a full disk it does no harm to write the files later.
     async fn take_or_promise(&self) -> io::Result<Snapshot> {
         match self.take().await {
             Ok(snapshot) => Ok(snapshot),
             Err(error) => {
-                tracing::warn!(%error, "no snapshot could be written: it is tried again when a node needs one");
+                tracing::warn!(%error, "failed to write a snapshot; will retry when a node needs one");
                 let applied = self.state.applied().map_err(io::Error::other)?;
                 Ok(Snapshot {
                     meta: meta_of(applied)?,
@@ -129,7 +131,7 @@ impl<S: StateStore> Snapshots<S> {
 
     fn keep(&self, snapshot: &Snapshot) {
         let mut kept = self.kept();
-        // One that was begun before an installation and done after it is of the old state.
+        // A snapshot that began before an installation and finished after it contains the old state.
         if snapshot.meta.last_log_id < kept.installed {
             return;
         }
@@ -144,7 +146,7 @@ impl<S: StateStore> Snapshots<S> {
             std::fs::create_dir_all(&shared.dir)?;
             let number = shared.taken.fetch_add(1, Ordering::Relaxed);
             let path = shared.dir.join(format!("checkpoint-{number}"));
-            // What the checkpoint holds is read from the finished checkpoint, never asked before.
+            // The last applied entry comes from the finished checkpoint. A value read earlier could be out of date.
             let applied = state.checkpoint(&path).map_err(io::Error::other)?;
             let files = Arc::new(SnapshotDir::adopt(path));
             io::Result::Ok(Snapshot {
@@ -199,7 +201,7 @@ mod tests {
     #[tokio::test]
     async fn a_snapshot_that_cannot_be_written_is_promised_and_taken_later() {
         let tmp = tempfile::tempdir().unwrap();
-        // Nothing can be made below a file.
+        // Creating a directory below a regular file fails, which simulates a full disk.
         let full = tmp.path().join("full");
         std::fs::write(&full, "").unwrap();
         let state = MemoryState::new();

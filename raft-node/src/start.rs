@@ -1,5 +1,5 @@
-//! Puts a node together from its parts and starts it: over RocksDB in a process, over memory in tests
-//! and in the simulation.
+//! Assembles a node from its parts and starts it: on RocksDB in a real process, and in memory in tests and in the
+//! simulation.
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock, Weak};
@@ -51,27 +51,28 @@ pub type OnClusterId = Arc<dyn Fn(&str) -> anyhow::Result<()> + Send + Sync>;
 
 pub struct Parts<L, S> {
     pub store_id: u128,
-    /// Of this run of the process; never the same twice.
+    /// The unique id of this run of the process.
     pub run: RunId,
     pub wall: Wall,
     pub transport: SharedTransport,
-    /// None until this node has been part of a cluster.
+    /// `None` until this node has been part of a cluster.
     pub cluster_id: Option<String>,
     /// Stores the cluster's id, once, when it becomes known.
     pub on_cluster_id: OnClusterId,
     pub log: L,
     pub state: S,
-    /// For snapshots on their way out or in: on the state's file system, and emptied at the start.
+    /// The directory for outgoing and incoming snapshots. It must be on the state's file system, and is emptied at
+    /// startup.
     pub snapshot_dir: PathBuf,
     pub free_bytes: FreeBytes,
     pub oldest_unsynced: OldestUnsynced,
     pub metrics: Metrics,
-    /// The node cannot go on: called with the reason.
+    /// Called with the reason when the node cannot continue.
     pub on_fatal: FatalHook,
 }
 
-/// Starts the Raft core, the proposer, the reads and the peers' server, and takes this node's part in
-/// the first start of a cluster. `stop_peers` ends the peers' server.
+/// Starts the Raft core, the proposer, the read index task and the peer server, then bootstraps or joins a cluster if
+/// necessary. Cancelling `stop_peers` stops the peer server.
 pub async fn start<L: LogStore, S: StateStore>(
     config: &Config,
     peer_listener: BoxListener,
@@ -81,7 +82,7 @@ pub async fn start<L: LogStore, S: StateStore>(
     start_in(None, Joining::Added, config, peer_listener, parts, stop_peers).await
 }
 
-/// As [`start`]. With a data directory the node also stores a refusal, and its notes on peers.
+/// Like [`start`]. If `dir` is given, the node also stores its notes on peers there, and its refusal if it is refused.
 pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     dir: Option<Arc<NodeDir>>,
     joining: Joining,
@@ -199,7 +200,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
 
     core.pool.set_hooks(hooks(&core));
 
-    // What the log already knows about the members comes before any peer is let in.
+    // Load the membership from the log before any peer is accepted.
     let membership = core
         .raft
         .with_raft_state(|state| state.membership_state.effective().clone())
@@ -225,7 +226,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     let peers = server::serve(peer_listener, core.clone(), stop_peers, move |wiped| {
         told.end_for_refused_id(wiped_message(id, store_id, wiped.told_by, wiped.known));
     });
-    spawn_vital("the peers' server", on_fatal.clone(), peers);
+    spawn_vital("the peer server", on_fatal.clone(), peers);
     let (starting, initial, endpoints) = (core.clone(), config.initial_cluster.clone(), config.join.clone());
     let tls = config.tls.clone();
     let token = config.accounts.root_token.as_ref().map(|token| token.text().to_owned());
@@ -235,7 +236,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
             true => bootstrap(starting, &initial).await,
             false => join_as(joining, starting, own, &endpoints, token, &tls, on_cluster_id).await,
         };
-        // A refusal stops the Raft core, and gives the better reason.
+        // Ignore the error if this node is refused: the refusal has stopped the Raft core, and reports the real reason.
         if let (Err(error), Ok(())) = (started, ending.book.confirmations.check()) {
             match error.downcast() {
                 Ok(IdRefused(reason)) => ending.end_for_refused_id(reason),
@@ -246,7 +247,7 @@ pub(crate) async fn start_in<L: LogStore, S: StateStore>(
     Ok(core)
 }
 
-/// How a read makes sure that this node still leads.
+/// Builds the function that runs one ReadIndex round, which confirms that the leader still leads.
 fn round<S: StateStore>(core: Weak<NodeCore<S>>, rounds: IntCounter) -> Round {
     Arc::new(move || {
         let core = core.clone();
@@ -259,7 +260,7 @@ fn round<S: StateStore>(core: Weak<NodeCore<S>>, rounds: IntCounter) -> Round {
     })
 }
 
-/// What the connections to peers ask of the node, and tell it.
+/// Builds the callbacks from the connection pool to the node.
 fn hooks<S: StateStore>(core: &Arc<NodeCore<S>>) -> Hooks {
     let (asked, campaigning) = (Arc::downgrade(core), Arc::downgrade(core));
     let removed = Arc::downgrade(core);

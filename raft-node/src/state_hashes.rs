@@ -1,8 +1,8 @@
-//! Hashes of the state after agreed entries of the log, so that nodes can be compared while they work.
+//! Hashes the state after agreed log entries, so that nodes can be compared while they run.
 //!
-//! An entry without commands is the agreement: each node that applies it notes its state at that point
-//! and hashes it beside the work. Equal logs make equal states; a hash that differs is a broken disk, a
-//! broken memory or a bug, and says on which node.
+//! The agreed entry is a mark: an entry without commands. Each node that applies it takes a snapshot of its state and
+//! hashes it in the background. Equal logs produce equal states, so a differing hash reveals a faulty disk, faulty
+//! memory or a bug, and identifies the node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, watch};
 
 use crate::tasks::start_blocking;
 
-/// Of the last so many agreed entries. More than one, since somebody may ask while another does.
+/// The number of recent marks whose hashes are kept. It is more than one, because comparisons may overlap.
 const KEPT_MAX: usize = 4;
 
 pub type HashResult = Result<StateHash, String>;
@@ -25,7 +25,7 @@ pub struct StateHash {
     pub hash: u128,
 }
 
-/// By log index; none until it is ready.
+/// The hash of each mark, by log index. A value is `None` until the hash is ready.
 type Slots = BTreeMap<u64, watch::Receiver<Option<HashResult>>>;
 
 #[derive(Clone)]
@@ -46,14 +46,14 @@ impl Default for StateHashes {
 }
 
 impl StateHashes {
-    /// From now on entries are new. Those that a start applies again, because a crash has taken them from the state,
-    /// nobody asks for any more, and a pass over all of the state for each of them would hold up what follows.
+    /// Enables hashing, once the node has started. Marks that are replayed at startup after a crash are skipped: their
+    /// hashes are not needed, and a pass over the whole state for each would delay later entries.
     pub fn open(&self) {
         self.open.store(true, Ordering::Release);
     }
 
-    /// Called with the state as it is right after entry `index`: what is applied later does not count.
-    /// A state that cannot be read is told to `on_fatal`: a node must not go on serving what is damaged.
+    /// Starts hashing the state. Must be called right after entry `index` is applied; later entries do not affect the
+    /// hash. A read error is reported to `on_fatal`, because a node must not keep serving damaged data.
     pub fn begin<S: StateStore>(&self, state: &S, index: u64, revision: u64, on_fatal: FatalHook) {
         if !self.open.load(Ordering::Acquire) {
             return;
@@ -65,26 +65,26 @@ impl StateHashes {
                 slots.pop_first();
             }
         });
-        // A node that catches up meets many marks at once; only the first of them is worth a pass.
+        // A node that is catching up applies many marks at once. Only the first is worth hashing.
         let Ok(turn) = self.turn.clone().try_acquire_owned() else {
             tx.send_replace(Some(Err("this node was busy with another hash".to_owned())));
             return;
         };
-        // Its thread has taken its snapshot when it comes back.
+        // The snapshot exists when this call returns, so later writes cannot change the hash.
         let hash = aside(|| state.hash_later());
         start_blocking(move || {
             let result = hash().map(|hash| StateHash { revision, hash });
             if let Err(error) = &result {
                 on_fatal(format!("failed to read the state to compare it: {error}"));
             }
-            // Before it is told: whoever asks again at once finds it free.
+            // Release the permit before publishing the result, so that an immediate next request finds it free.
             drop(turn);
             tx.send_replace(Some(result.map_err(|error| error.to_string())));
         });
     }
 
-    /// Waits until entry `index` was applied and its hash is ready. One that this node passed over, since it
-    /// took over the state as a whole, never comes; the caller has a deadline.
+    /// Waits until entry `index` is applied and its hash is ready. If this node skipped the entry by installing a
+    /// snapshot, the hash never arrives, so the caller needs a deadline.
     pub async fn get(&self, index: u64) -> HashResult {
         let stopped = |_| "this node is shutting down".to_owned();
         let mut slots = self.slots.subscribe();
@@ -96,9 +96,9 @@ impl StateHashes {
             slots
                 .get(&index)
                 .cloned()
-                .ok_or("it has no hash of that entry any more")?
+                .ok_or("the node has no hash of that entry any more")?
         };
         let ready = slot.wait_for(Option::is_some).await.map_err(stopped)?;
-        ready.clone().expect("waited for it")
+        ready.clone().expect("wait_for has seen a result")
     }
 }

@@ -1,5 +1,5 @@
-//! Committed entries become state: one batch for each call of apply, then the answers, then the
-//! watchers. The rules themselves are in `quorate-state-machine`.
+//! Applies committed entries to the state: it writes a batch, then replies to the proposers, then wakes the watchers.
+//! The rules themselves are in `quorate-state-machine`.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,31 +28,31 @@ use crate::types::{Entry, EntryPayload, LogId, StoredMembership, TypeConfig, to_
 use crate::versions::Supported;
 use crate::watchers::Watchers;
 
-/// Entries of one write to the state. An apply call may bring thousands when a node catches up; the
-/// changes of one write lie in memory until it is done.
+/// The maximum number of entries in one write to the state. An apply call may bring thousands when a node catches up,
+/// and a write's changes stay in memory until it is done.
 const BATCH_ENTRIES_MAX: usize = 256;
-/// The same bound by bytes of commands.
+/// The maximum bytes of commands in one write to the state.
 const BATCH_BYTES_MAX: usize = 16 << 20;
-/// So many bytes of commands, or more, are applied aside: some hundred sends, which take half a millisecond. (What takes long
-/// whatever its size says so itself.)
+/// The batch size from which commands are applied on a blocking thread: roughly 100 sends, which take half a
+/// millisecond. (Commands that are slow regardless of their size declare that in their traits.)
 const ASIDE_FROM_BYTES: usize = 32 << 10;
 
-/// A committed entry, and whoever waits for what comes of it.
+/// A committed entry, and the responder that waits for its outcomes, if any.
 type Committed = (Entry, Option<ApplyResponder<TypeConfig>>);
 
-/// What this node has applied, as readers and the proposer see it. Published after it is readable.
+/// What this node has applied, as readers and the proposer see it. It is published only after the changes are readable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AppliedNow {
-    /// Raft log index; none before the first entry.
+    /// The last applied entry, or `None` before the first one.
     pub log_id: Option<log::LogId>,
     pub epoch: Epoch,
     pub revision: Revision,
     pub elapsed_ms: u64,
-    /// When `elapsed_ms` became what it is, by this node's clock.
+    /// When `elapsed_ms` last changed, by this node's clock.
     pub since: tokio::time::Instant,
     /// The cluster version.
     pub version: u32,
-    /// On the replicated clock: nothing expires before.
+    /// The time on the replicated clock before which nothing expires.
     pub next_expiry_ms: Option<u64>,
 }
 
@@ -61,14 +61,14 @@ impl AppliedNow {
         self.log_id.map_or(0, |id| id.index)
     }
 
-    /// The replicated clock as this node reckons it now.
+    /// Returns this node's estimate of the current time on the replicated clock.
     pub fn reckoned_ms(&self) -> u64 {
         let since_ms = u64::try_from(self.since.elapsed().as_millis()).unwrap_or(u64::MAX);
         self.elapsed_ms.saturating_add(since_ms)
     }
 }
 
-/// Nodes that have left the cluster, by id, with their store ids.
+/// The store ids of the nodes that have left the cluster, by node id.
 pub type Removed = Arc<BTreeMap<u64, u128>>;
 
 pub type Raft<S> = openraft::Raft<TypeConfig, Machine<S>>;
@@ -78,16 +78,16 @@ pub struct Machine<S> {
     snapshots: Snapshots<S>,
     hashes: StateHashes,
     leader_changes: LeaderChanges,
-    /// The last log id that the local log has on disk: applied state never runs ahead of it.
+    /// The last entry that the local log has on disk. The applied state never runs ahead of it.
     flushed: watch::Receiver<Option<log::LogId>>,
     last: Option<log::LogId>,
     membership: MembershipRecord,
     removed: watch::Sender<Removed>,
     applied: watch::Sender<AppliedNow>,
-    /// The same as in `applied`, for whoever would else be woken for each entry.
+    /// A copy of `applied`'s `next_expiry_ms`, for tasks that should not be woken for every entry.
     next_expiry: watch::Sender<Option<u64>>,
     watchers: Arc<Watchers>,
-    /// Of the state as it was last written.
+    /// Cached rows of the state, as of its last write.
     cache: RowCache,
     metrics: ApplyMetrics,
     versions: Supported,
@@ -95,7 +95,8 @@ pub struct Machine<S> {
 }
 
 impl<S: StateStore> Machine<S> {
-    /// Reads where the state stands. A state of a cluster version that this build does not support is an error.
+    /// Opens the state machine at the state's last applied entry. Fails if this build does not support the state's
+    /// cluster version.
     pub fn open(
         state: S,
         snapshots: Snapshots<S>,
@@ -107,7 +108,7 @@ impl<S: StateStore> Machine<S> {
     ) -> io::Result<Self> {
         let Applied { last, membership } = state.applied().map_err(io::Error::other)?;
         let now = state.read(|view| standing(view, last)).map_err(io::Error::other)?;
-        // Before all else: what another version has written may not be readable.
+        // Check the version first, because data written under another version may not be readable.
         versions.check(now.version).map_err(io::Error::other)?;
         let membership = MembershipRecord::decode(&membership)?;
         Ok(Self {
@@ -129,7 +130,7 @@ impl<S: StateStore> Machine<S> {
         })
     }
 
-    /// Sets where apply records each change of the leader.
+    /// Sets where leader changes are recorded as entries are applied.
     pub(crate) fn with_leader_changes(self, leader_changes: LeaderChanges) -> Self {
         Self { leader_changes, ..self }
     }
@@ -138,7 +139,8 @@ impl<S: StateStore> Machine<S> {
         self.applied.subscribe()
     }
 
-    /// On the replicated clock: nothing expires before. What `applied_now` shows is at least as new.
+    /// Subscribes to the time on the replicated clock before which nothing expires. `applied_now` is always at least as
+    /// new.
     pub fn next_expiry(&self) -> watch::Receiver<Option<u64>> {
         self.next_expiry.subscribe()
     }
@@ -153,7 +155,8 @@ impl<S: StateStore> Machine<S> {
 
     fn publish(&self, now: AppliedNow) {
         self.applied.send_modify(|shown| {
-            // What changes nothing does not move the clock either: it has run on since.
+            // Keep `since` if the replicated clock has not changed, so that the estimate of the current time does not
+            // jump back.
             let since = if now.elapsed_ms == shown.elapsed_ms {
                 shown.since
             } else {
@@ -177,9 +180,9 @@ impl<S: StateStore> Machine<S> {
         });
     }
 
-    /// Waits until the local log is on disk up to `upto` (a state that is ahead of its own
-    /// log after a crash cannot be explained). Committed entries are never
-    /// truncated, so the flushed id only grows past them.
+    /// Waits until the local log is on disk up to `upto`. Otherwise a crash could leave a state that is ahead of its
+    /// own log, which is inconsistent. Committed entries are never truncated, so once the flushed id has reached
+    /// `upto`, it cannot fall below it.
     async fn wait_flushed(&mut self, upto: log::LogId) -> io::Result<()> {
         self.flushed
             .wait_for(|flushed| flushed.is_some_and(|flushed| flushed >= upto))
@@ -218,7 +221,7 @@ impl<S: StateStore> Machine<S> {
         Ok(())
     }
 
-    /// Applies the entries in one write to the state. What came of each, and where the state stands now.
+    /// Applies the entries in one write to the state. Returns each entry's outcomes, and the new applied position.
     fn write_batch(&mut self, batch: &[Committed], last: log::LogId) -> io::Result<(Vec<Vec<Outcome>>, AppliedNow)> {
         for (entry, _) in batch {
             if let EntryPayload::Membership(membership) = &entry.payload {
@@ -255,7 +258,7 @@ impl<S: StateStore> Machine<S> {
             let envelope = Envelope::decode(command).map_err(io::Error::other)?;
             let may_take_long = envelope.command.traits().long;
             let outcome = aside_if(may_take_long, || apply(overlay, entry.meta, envelope)).map_err(io::Error::other)?;
-            // At once: what follows in the log may be nothing that this build could read.
+            // Check at once, because this build may be unable to read the commands that follow.
             if let Ok(Response::VersionRaised(VersionRaised { version })) = outcome.response {
                 self.check_version(version)?;
             }
@@ -266,7 +269,7 @@ impl<S: StateStore> Machine<S> {
         Ok(outcomes)
     }
 
-    /// A node that cannot follow its cluster to a version ends, and leaves its state as it was.
+    /// Stops the node if its build does not support this cluster version. During apply, the batch is then not written.
     fn check_version(&self, version: u32) -> io::Result<()> {
         self.versions.check(version).map_err(|unsupported| {
             (self.on_fatal)(unsupported.to_string());
@@ -275,7 +278,7 @@ impl<S: StateStore> Machine<S> {
     }
 }
 
-/// Where the state stands after `last`.
+/// Reads the state's epoch, revision, clock and version. `last` is the state's last applied entry.
 fn standing<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> Result<AppliedNow, Fatal> {
     let query::Standing {
         epoch,
@@ -295,7 +298,7 @@ fn standing<V: View + ?Sized>(view: &V, last: Option<log::LogId>) -> Result<Appl
     })
 }
 
-/// An entry by which all nodes agree to hash their states.
+/// Returns whether the entry is a mark, at which all nodes hash their states.
 fn is_hash_mark(entry: &Entry) -> io::Result<bool> {
     match &entry.payload {
         EntryPayload::Normal(payload) => Ok(PackedEntry::is_mark(&payload.0).map_err(io::Error::other)?),

@@ -1,4 +1,4 @@
-//! What a node tells of itself and of its cluster.
+//! The status and readiness that a node reports for itself and its cluster.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::peers::frame::{NodeState, StatusAnswer};
 use crate::peers::resolver;
 use crate::reports::LAG_ENTRIES_MAX;
 
-/// How long `/v1/cluster` waits for a node before it calls it unreachable.
+/// How long `/v1/cluster` waits for a node before reporting it as unreachable.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl<S: StateStore> NodeCore<S> {
@@ -57,7 +57,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         if self.failover.misses_leader() {
             let addrs = self.book.peer_addrs(leader).join(" or ");
-            return Err(format!("it does not reach the leader, node {leader}, at {addrs}"));
+            return Err(format!("it cannot reach the leader, node {leader}, at {addrs}"));
         }
         let committed = self.data.borrow_watched().local_committed.map_or(0, |id| id.index);
         let now = *self.applied.borrow();
@@ -71,7 +71,7 @@ impl<S: StateStore> NodeCore<S> {
         self.reports.behind(now.log_id).map_or(Ok(()), Err)
     }
 
-    /// Why this member is not current, as far as it has said so.
+    /// Returns why this member is behind or refused, as far as the member has reported it.
     pub(crate) fn node_problem(&self, id: u64) -> Option<String> {
         let applied = self.applied.borrow().log_id;
         match id == self.book.id {
@@ -80,7 +80,7 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// The peer addresses of members whose last look-up failed, each with the cause.
+    /// Returns the peer addresses of members whose last look-up failed, each with the cause.
     pub(crate) fn unresolved_names(&self) -> Vec<(String, String)> {
         let names = self.book.members().into_values().map(|member| member.peer_addr);
         let failed = names.filter_map(|name| resolver::SYSTEM.error(&name).map(|error| (name, error)));

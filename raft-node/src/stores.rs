@@ -1,4 +1,4 @@
-//! The state and the log of a node, which are opened together: each relies on what the other one has.
+//! Opens a node's state and log together, because each must be consistent with the other.
 
 use quorate_state_machine::version::LOG_IN_SEGMENTS;
 use quorate_state_machine::{SpaceId, query};
@@ -7,8 +7,8 @@ use quorate_storage::node_dir::NodeDir;
 use quorate_storage::state::{RocksState, StateOptions, StateStore};
 use quorate_storage::{FatalHook, check_agreement};
 
-/// Opens both, or refuses a node that has lost something. A cluster that begins with this node will have at most the version
-/// `cluster_version_max`.
+/// Opens the state and the log, and fails if either has lost data. `cluster_version_max` is the highest version that a
+/// new cluster with this node can have.
 pub(crate) fn open_stores(
     dir: &NodeDir,
     state: StateOptions,
@@ -25,14 +25,14 @@ pub(crate) fn open_stores(
         true => state.read(|view| query::standing(view, SpaceId::MAIN))?.version,
         false => cluster_version_max,
     };
-    // While the cluster may still go back to an older build, so can the log.
+    // Keep the old log format as long as the cluster can still be downgraded to an older build.
     let format_1 = version < LOG_IN_SEGMENTS;
     if !format_1 {
         dir.leave_format_1()?;
     }
     let log = DiskLog::open(&dir.log_dir(), LogOptions { format_1, ..log }, on_fatal)?;
-    // An attempt to begin the cluster may have been interrupted when the state knew of the first entry already. The log of
-    // that attempt has just been removed, and nobody was promised anything.
+    // Skip the check for a seed. An interrupted bootstrap may have applied the first entry to the state. The log of
+    // that attempt has just been removed, and nothing in it was acknowledged.
     if !is_seed {
         check_agreement(dir, &log.state(), state.applied()?.last, state.installed())?;
     }

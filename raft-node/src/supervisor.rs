@@ -1,4 +1,4 @@
-//! What systemd hears of this process: that it has started, what it does, that it stops, and that it is alive.
+//! Notifies systemd that this process has started, what its status is, that it is stopping, and that it is alive.
 //!
 //! The protocol is `sd_notify(3)`: datagrams of `NAME=VALUE` lines to the socket that `NOTIFY_SOCKET` names. Without that
 //! variable nothing is sent.
@@ -18,23 +18,23 @@ use tokio::time::Instant;
 
 use crate::node::NodeCore;
 
-/// How often the supervisor hears that the process is alive, and of what it does if that has changed.
+/// How often the watchdog is pinged, and the status is sent if it has changed.
 const SAY_EVERY: Duration = Duration::from_secs(1);
-/// While the node starts, somebody waits for it.
+/// The shorter interval during startup, when systemd is waiting for the node.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// A node that has found no leader for so long counts as started: whoever starts the nodes one after another would
-/// otherwise wait for this one before the majority is there.
+/// A node that has found no leader for this long counts as started. Otherwise a script that starts the nodes one after
+/// another would wait for this node before it has started a majority.
 const WITHOUT_LEADER_MAX: Duration = Duration::from_secs(30);
 
 pub struct Supervisor {
     socket: UnixDatagram,
     address: SocketAddr,
-    /// The process is killed if it is silent for so long.
+    /// The watchdog time-out: the process is killed if it sends no ping for this long.
     patience: Option<Duration>,
 }
 
 impl Supervisor {
-    /// None: nobody wants to hear of this process.
+    /// Sets up notifications from the environment. Returns `None` if `NOTIFY_SOCKET` is unset or unusable.
     pub fn from_environment() -> Option<Self> {
         let address = std::env::var_os("NOTIFY_SOCKET").filter(|address| !address.is_empty())?;
         let patience = patience(
@@ -43,7 +43,7 @@ impl Supervisor {
             std::process::id(),
         );
         Self::at(&address, patience)
-            .inspect_err(|error| tracing::warn!(?address, %error, "NOTIFY_SOCKET is of no use"))
+            .inspect_err(|error| tracing::warn!(?address, %error, "failed to use NOTIFY_SOCKET"))
             .ok()
     }
 
@@ -53,7 +53,7 @@ impl Supervisor {
             _ => SocketAddr::from_pathname(OsString::from(address)),
         }?;
         let socket = UnixDatagram::unbound()?;
-        // No message is worth a thread that waits.
+        // Losing a notification is better than blocking a thread.
         socket.set_nonblocking(true)?;
         Ok(Self {
             socket,
@@ -66,10 +66,10 @@ impl Supervisor {
         self.socket.send_to_addr(words.as_bytes(), &self.address).map(drop)
     }
 
-    /// The node was told to stop, and may take a while.
+    /// Reports that the node has begun to shut down, which may take a while.
     pub fn say_stopping(&self) {
         if let Err(error) = self.say("STOPPING=1\nSTATUS=shutting down") {
-            tracing::debug!(%error, "the supervisor does not listen");
+            tracing::debug!(%error, "failed to notify the supervisor");
         }
     }
 
@@ -79,13 +79,14 @@ impl Supervisor {
 
     fn say_alive(&self) {
         if self.patience.is_some() {
-            // A message that is lost is made up for by the next.
+            // A lost ping does no harm, because the next one follows soon.
             let _ = self.say("WATCHDOG=1");
         }
     }
 
-    /// While this node waits for `missing` ones to begin a cluster with it. It counts as started then: whoever starts the
-    /// nodes one after another must go on with those.
+    /// Keeps the supervisor informed while this node waits for the `missing` nodes to bootstrap a cluster. The node
+    /// counts as started meanwhile, so that a script that starts the nodes one after another proceeds to the missing
+    /// ones.
     pub async fn keep_waiting(&self, missing: watch::Receiver<Vec<u64>>) -> Infallible {
         let alive_every = self.alive_every();
         let mut said = String::new();
@@ -106,7 +107,7 @@ impl Supervisor {
         }
     }
 
-    /// Keeps the supervisor informed until the node begins to stop, and after that says only that the process is alive.
+    /// Sends status updates until the node begins to stop, and after that only watchdog pings.
     pub async fn keep_informed<S: StateStore>(self: Arc<Self>, core: Arc<NodeCore<S>>) {
         let alive_every = self.alive_every();
         let (mut started, mut said) = (false, String::new());
@@ -135,7 +136,7 @@ impl Supervisor {
     }
 }
 
-/// How long the process may be silent, if it is this one that is watched.
+/// Returns the watchdog time-out, if the watchdog is enabled for this process.
 fn patience(microseconds: Option<String>, pid: Option<String>, own_pid: u32) -> Option<Duration> {
     if pid.is_some_and(|pid| pid != own_pid.to_string()) {
         return None;
@@ -144,8 +145,9 @@ fn patience(microseconds: Option<String>, pid: Option<String>, own_pid: u32) -> 
     Some(Duration::from_micros(microseconds))
 }
 
-/// A node that belongs to a cluster has started when it is ready, so that nodes can be restarted one by one. At the first
-/// start of a cluster, and when most nodes are down, it must not keep anybody from starting the others.
+/// Returns whether to report the node as started. A member of a cluster must be ready first, so that nodes can be
+/// restarted one by one. But at a cluster's first start, and when most nodes are down, it must not delay the start of
+/// the others.
 fn counts_as_started(ready: bool, has_cluster: bool, without_leader: Duration) -> bool {
     ready || !has_cluster || without_leader >= WITHOUT_LEADER_MAX
 }
@@ -161,7 +163,7 @@ fn words(started: bool, readiness: &Result<(), String>, leader: Option<u64>, own
     format!("{ready}STATUS={status}")
 }
 
-/// None: it waits for nobody yet.
+/// Builds the notification for a node that waits to bootstrap. Returns `None` if no node is known to be missing yet.
 fn words_while_waiting(missing: &[u64]) -> Option<String> {
     let missing: Vec<String> = missing.iter().map(u64::to_string).collect();
     let words = || {
@@ -228,7 +230,7 @@ mod tests {
     #[test]
     fn a_node_that_waits_to_begin_a_cluster_counts_as_started() {
         assert_eq!(words_while_waiting(&[]), None);
-        let words = words_while_waiting(&[2, 3]).expect("it waits for two");
+        let words = words_while_waiting(&[2, 3]).expect("two nodes are missing");
         assert_eq!(
             words,
             "READY=1\nSTATUS=not ready: waiting for nodes 2, 3 to begin a new cluster"

@@ -1,6 +1,6 @@
-//! What the leader knows of all members: it asks each of them how it stands, twice a second, and draws
-//! from it whether writes go on (disks), whether the cluster version can be raised, and who waits at a node that
-//! is gone.
+//! The member poll: twice a second, the leader asks every member for its status. From the replies it decides whether
+//! the disks have space for writes, whether the cluster version can be raised, and whether to drop the lock waiters of
+//! a node that is gone.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,11 +17,12 @@ use crate::raising::Raising;
 use crate::waits::AbsentNodes;
 
 const ASK_EVERY: Duration = Duration::from_millis(500);
-/// While the cluster version is below what this build supports: a cluster that has just begun is to have all
-/// that its nodes support before the first of them can die and hold it back.
+/// The poll interval while the cluster version is below this build's maximum. A new cluster should reach the highest
+/// common version quickly, before a node can die and hold the version back.
 const ASK_EVERY_WHEN_HELD_BACK: Duration = Duration::from_millis(100);
 const ASK_TIMEOUT: Duration = Duration::from_millis(400);
-/// Where that is longer: to dial, to greet and to ask take one each.
+/// The time-out in network round trips, used if it exceeds `ASK_TIMEOUT`. Dialling, the handshake and the request take
+/// one each.
 const ASK_ROUND_TRIPS: u32 = 6;
 
 impl<S: StateStore> NodeCore<S> {
@@ -29,12 +30,12 @@ impl<S: StateStore> NodeCore<S> {
         self.ask_members_within(self.ask_timeout()).await
     }
 
-    /// How long a regular question waits for a member.
+    /// Returns the time-out for a periodic request to a member.
     pub(crate) fn ask_timeout(&self) -> Duration {
         ASK_TIMEOUT.max(self.round_trips.expected() * ASK_ROUND_TRIPS)
     }
 
-    /// Asks all members at once, this node included.
+    /// Asks all members for their status concurrently, this node included.
     pub(crate) async fn ask_members_within(&self, within: Duration) -> Survey {
         let answers = self.book.members().into_keys().map(|id| async move {
             if id == self.book.id {
@@ -56,7 +57,7 @@ impl<S: StateStore> NodeCore<S> {
     }
 }
 
-/// Asks at once when this node comes to lead, and again and again as long as it does.
+/// Polls the members as soon as this node becomes the leader, and then periodically while it leads.
 pub async fn survey_members<S: StateStore>(core: Arc<NodeCore<S>>) {
     let mut raising = Raising::default();
     let mut absent = AbsentNodes::default();

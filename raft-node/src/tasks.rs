@@ -1,4 +1,4 @@
-//! Tasks without which a node is of no use, and work that must not hold them up.
+//! Spawns the tasks that a node cannot run without, and keeps blocking work from delaying them.
 
 use std::future::Future;
 use std::io::{self, Write};
@@ -9,26 +9,26 @@ use std::time::Duration;
 use quorate_storage::FatalHook;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// How long whoever reads standard error may take for the last line of a process, which must end also if he hangs.
+/// The time-out for writing the last line to standard error. The process must exit even if the stream's reader hangs.
 const TOLD_WITHIN: Duration = Duration::from_secs(1);
 
-/// Runs a task whose panic ends the process: a node that lives on without it would look healthy and
-/// answer nothing right.
+/// Spawns a task whose panic stops the process. A node that kept running without the task would look healthy but could
+/// not answer correctly.
 pub fn spawn_vital(name: &'static str, on_fatal: FatalHook, task: impl Future<Output = ()> + Send + 'static) {
     let task = tokio::spawn(task);
     tokio::spawn(async move {
         match task.await {
             Err(error) if error.is_panic() => on_fatal(format!("{name} has panicked: {error}")),
-            // It ended because the node is going down, or was cancelled with the runtime.
+            // The task ended because the node is shutting down, or was cancelled with the runtime.
             _ => {}
         }
     });
 }
 
-/// Does work that waits for a disk on a thread of its own, and waits for it. A panic is an error.
+/// Runs blocking disk work on a blocking thread, and waits for it. A panic is returned as an error.
 ///
-/// A runtime of one thread, which is that of a simulation or of a test, does it at once instead: a second thread
-/// would end it at another moment in each run.
+/// On a single-threaded runtime, as in simulations and tests, the work runs inline instead. A second thread would
+/// finish it at a different moment in each run.
 pub async fn run_blocking<T, E>(work: impl FnOnce() -> Result<T, E> + Send + 'static) -> io::Result<T>
 where
     T: Send + 'static,
@@ -41,7 +41,7 @@ where
     done.map_err(io::Error::other)
 }
 
-/// The same for work that nobody waits for.
+/// Like `run_blocking`, but does not wait for the work.
 pub fn start_blocking(work: impl FnOnce() + Send + 'static) {
     match has_one_thread() {
         true => work(),
@@ -49,7 +49,7 @@ pub fn start_blocking(work: impl FnOnce() + Send + 'static) {
     }
 }
 
-/// Does what may never come back, such as writing where nobody reads, and waits for it so long and no longer.
+/// Runs work that may block forever, such as writing to a pipe that is not read, and waits for it for at most `limit`.
 pub fn wait_at_most(limit: Duration, work: impl FnOnce() + Send + 'static) {
     let (done, wait) = mpsc::channel::<()>();
     let thread = thread::Builder::new().name("bounded-wait".to_owned()).spawn(move || {
@@ -58,12 +58,12 @@ pub fn wait_at_most(limit: Duration, work: impl FnOnce() + Send + 'static) {
     });
     // Without a thread there is nothing to wait for.
     if thread.is_ok() {
-        // Ends when the sender is dropped, be it by a panic, or with the time.
+        // Returns when the sender is dropped, which a panic does too, or when the time is up.
         let _ = wait.recv_timeout(limit);
     }
 }
 
-/// Says the last line of a process on standard error. If that is closed, or nobody reads it, there is nobody to tell.
+/// Prints the process's last line to standard error. The line is lost if that stream is closed or is not being read.
 pub fn tell_last(line: String) {
     wait_at_most(TOLD_WITHIN, move || {
         let _ = writeln!(io::stderr(), "{line}");

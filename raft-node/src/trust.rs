@@ -1,11 +1,12 @@
-//! Whom a node trusts when it asks others at their client URLs: to join a cluster, and to see who answers there.
+//! The certificate authorities that a node trusts when it calls other nodes at their client URLs, to join a cluster or
+//! to check which node answers there.
 
 use quorate_client::{Trust, secret};
 
 use crate::config::Tls;
 
-/// The authorities of this machine, that of `--ca-file`, and the nodes' own. Read each time: it is seldom needed, and the
-/// files may have changed.
+/// Returns the system's authorities, plus those in `--ca-file` and `--peer-tls-ca`. The files are read on every call,
+/// because calls are rare and the files may have changed.
 ///
 /// # Errors
 /// When a file cannot be read, or there is no authority at all.

@@ -1,4 +1,4 @@
-//! The types with which openraft is configured, and their translation to storage's own.
+//! The types that openraft is configured with, and their conversions to and from the storage crate's types.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use quorate_state_machine::Outcome;
 use quorate_storage::log;
 
 openraft::declare_raft_types!(
-    /// Leader ids are openraft's advanced kind (term and node): they are on disk and cannot change.
+    /// Leader ids are openraft's advanced kind (term and node). They are stored on disk, so this cannot change.
     pub TypeConfig:
         D = Payload,
         R = Vec<Outcome>,
@@ -26,13 +26,13 @@ pub type Entry = openraft::Entry<LeaderId<u64, u64>, EntryPayload>;
 pub type EntryPayload = openraft::EntryPayload<Payload, u64, Member>;
 pub type Membership = openraft::Membership<u64, Member>;
 pub type StoredMembership = openraft::StoredMembership<LeaderId<u64, u64>, u64, Member>;
-/// What openraft's core tells of who leads, for whom it voted, and who belongs to the cluster.
+/// A receiver of openraft's metrics about the leader, this node's vote and the membership.
 pub type ServerMetrics = WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>;
-/// What it tells of how far everybody is.
+/// A receiver of openraft's metrics about the progress of the log and of replication.
 pub type DataMetrics = WatchReceiverOf<TypeConfig, RaftDataMetrics<TypeConfig>>;
 pub type AppendRequest = openraft::raft::AppendEntriesRequest<TypeConfig>;
 
-/// An encoded `PackedEntry`: the bytes that go to the log, to the peers and to apply, encoded once.
+/// An encoded `PackedEntry`. It is encoded once, and the same bytes are written to the log, sent to peers and applied.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Payload(pub Bytes);
 
@@ -48,16 +48,16 @@ impl fmt::Display for Payload {
     }
 }
 
-/// A node as the membership in the log knows it. Its identity is its id and its store id; the
-/// addresses are where it was last said to be.
+/// A node as recorded in the log's membership. Its node id and store id identify it. The addresses are only the last
+/// ones reported for it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Member {
     pub peer_addr: String,
     pub client_url: String,
-    /// Of the data directory: a wiped or swapped disk is another store and is refused.
+    /// The id of the node's data directory. A wiped or swapped disk has another store id and is refused.
     pub store_id: u128,
-    /// While it is a learner: the voter whose place it takes when it has caught up. A learner is always
-    /// on its way to become a voter, so that whoever leads then knows from the log what is to be done.
+    /// For a learner, the voter that it replaces once it has caught up. Every learner is meant to become a voter, so
+    /// any later leader can tell from the log how to finish the change.
     pub replaces: Option<u64>,
 }
 

@@ -1,4 +1,4 @@
-//! Comparing the states of all nodes, while they work.
+//! Compares the states of all nodes while they run.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,19 +17,20 @@ use crate::peers::frame::{Reply, Request};
 use crate::state_hashes::StateHash;
 use crate::types::Payload;
 
-/// Kept from the time given, so that the answer of those who did hash comes back in time.
+/// The time reserved before the deadline, so that the hashes that did arrive can be returned in time.
 const MARGIN: Duration = Duration::from_millis(200);
-/// For the comparison that the leader makes by itself.
+/// The time-out for the leader's periodic comparison.
 const OWN_TIMEOUT: Duration = Duration::from_secs(60);
 
 impl<S: StateStore> NodeCore<S> {
-    /// As the leader: marks a place in the log and asks everybody for the hash of the state there.
+    /// Writes a mark to the log, and asks every member for the hash of its state at that mark. Only the leader can do
+    /// this.
     pub(crate) async fn verify_here(&self, deadline: Instant) -> Result<Verification, AdminRefusal> {
         if !self.leads() {
             return Err(AdminRefusal::NotLeader);
         }
         let mark = PackedEntry::mark(self.clock.stamp(self.term(), self.applied.borrow().elapsed_ms));
-        // Each costs every node a pass over its whole state.
+        // Run one comparison at a time, because each costs every node a pass over its whole state.
         let Ok(_turn) = self.verifying.try_lock() else {
             return Err(AdminRefusal::Conflict(
                 "the states are being compared already".to_owned(),
@@ -37,7 +38,7 @@ impl<S: StateStore> NodeCore<S> {
         };
         let written = timeout_at(deadline, self.raft.client_write(Payload(mark.encode().into())))
             .await
-            .map_err(|_| AdminRefusal::NotReady("no majority has confirmed the mark in time".to_owned()))?
+            .map_err(|_| AdminRefusal::NotReady("no majority confirmed the comparison in time".to_owned()))?
             .map_err(|error| AdminRefusal::NotReady(error.to_string()))?;
         let index = written.log_id.index;
         let until = deadline.checked_sub(MARGIN).unwrap_or(deadline);
@@ -68,16 +69,16 @@ impl<S: StateStore> NodeCore<S> {
         }
     }
 
-    /// This node's hash after entry `index`, which it may still have to apply.
+    /// Returns this node's hash after entry `index`, waiting for that entry to be applied if necessary.
     pub(crate) async fn hash_here(&self, index: u64, until: Instant) -> Result<StateHash, String> {
         match tokio::time::timeout_at(until, self.hashes.get(index)).await {
             Ok(result) => result,
-            Err(_) => Err("it was not ready in time".to_owned()),
+            Err(_) => Err("the hash was not ready in time".to_owned()),
         }
     }
 }
 
-/// Marks those whose hash is not the one that most have.
+/// Flags the nodes whose hash differs from the most common one.
 fn compare(hashes: impl Iterator<Item = (u64, Result<u128, String>)>) -> Vec<NodeHash> {
     let hashes: Vec<_> = hashes.collect();
     let mut counts = BTreeMap::new();
@@ -86,7 +87,7 @@ fn compare(hashes: impl Iterator<Item = (u64, Result<u128, String>)>) -> Vec<Nod
             *counts.entry(*hash).or_insert(0) += 1;
         }
     }
-    // On a tie nobody is right: then all are said to differ.
+    // On a tie, no hash counts as correct, so all are flagged.
     let most = counts.values().copied().max().unwrap_or(0);
     let mut winners = counts.iter().filter(|(_, count)| **count == most);
     let usual = match (winners.next(), winners.next()) {
@@ -101,7 +102,7 @@ fn compare(hashes: impl Iterator<Item = (u64, Result<u128, String>)>) -> Vec<Nod
     hashes.into_iter().map(node).collect()
 }
 
-/// The leader compares all nodes now and then, and raises the alarm.
+/// Compares all nodes periodically while this node leads, and reports differences in the log and the metrics.
 pub async fn verify_now_and_then<S: StateStore>(core: Arc<NodeCore<S>>, every: Duration, metrics: VerifyMetrics) {
     let mut ticks = tokio::time::interval_at(Instant::now() + every, every);
     loop {
@@ -118,7 +119,7 @@ pub async fn verify_now_and_then<S: StateStore>(core: Arc<NodeCore<S>>, every: D
                         node = node.id,
                         index = verification.index,
                         revision = verification.revision,
-                        "the state of this node is not the one that most nodes have: replace it"
+                        "the state of this node differs from that of most nodes: replace it"
                     );
                 }
             }

@@ -1,18 +1,18 @@
-//! The cluster versions that a build supports. What each version brings is in `quorate_state_machine::version`.
+//! The cluster versions that a build supports. `quorate_state_machine::version` lists what each version adds.
 
 use std::fmt;
 
 use bincode::{Decode, Encode};
 use quorate_state_machine::{VERSION_MAX, VERSION_MIN};
 
-/// The cluster versions that a build can be part of.
+/// The range of cluster versions that a build supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Supported {
     pub min: u32,
     pub max: u32,
 }
 
-/// A cluster version that a build cannot be part of.
+/// The error for a cluster version that a build does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unsupported {
     version: u32,
@@ -20,7 +20,7 @@ pub struct Unsupported {
 }
 
 impl Supported {
-    /// What this build supports, as an older build would if `max` is lower.
+    /// Returns the versions that this build supports, capped at `max` so that it can act like an older build.
     pub fn up_to(max: u32) -> Self {
         Self {
             min: VERSION_MIN,
@@ -38,7 +38,7 @@ impl Supported {
 }
 
 impl Unsupported {
-    /// Said of another node's build.
+    /// Formats the error for the build of another node.
     pub fn of_node(&self, id: u64) -> String {
         self.said_of(&format!("the build of node {id}"))
     }

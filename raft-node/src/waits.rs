@@ -1,7 +1,7 @@
-//! Those who wait for a lock at a node that is gone. A node gives up a waiter itself when his connection closes;
-//! when it dies it cannot, and a lock would be granted to one dead waiter after the other, a ttl for each. So
-//! the leader drops them when the node has been silent for a while, and a node that comes back drops those of
-//! its earlier runs.
+//! Drops the lock waiters of a node that is gone. A node normally drops a waiter when the waiter's connection closes. A
+//! dead node cannot do that, so the lock would be granted to one dead waiter after another, for one ttl each. Therefore
+//! the leader drops the waiters of a node that has been silent for a while, and a restarted node drops those of its
+//! earlier runs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,25 +19,25 @@ use crate::node::NodeCore;
 use crate::own_command::{OF_THE_NODE, own_command};
 use crate::peers::frame::Survey;
 
-/// A node is asked twice a second; one that has not answered for so long is taken for gone. With the time to
-/// notice and to propose, its waiters are dropped within two seconds, as the contract says. One that was only
-/// slow tells those who waited that their wait is over.
+/// How long a node, which is polled twice a second, may be silent before it counts as gone. Including the time to
+/// notice and to propose, its waiters are dropped within two seconds, as the API's contract says. A node that was only
+/// slow tells its waiters that their wait has ended.
 const GONE_AFTER: Duration = Duration::from_secs(1);
 const DROP_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// The leader's part.
+/// The leader's state for dropping the waiters of silent nodes.
 #[derive(Default)]
 pub(crate) struct AbsentNodes {
-    /// Nodes at which somebody waits and that do not answer, since when.
+    /// The nodes that have waiters and do not answer, with the time since which each has been silent.
     silent: BTreeMap<u64, Instant>,
     under_way: Option<JoinHandle<()>>,
 }
 
 impl AbsentNodes {
-    /// Takes what the members have just said.
+    /// Processes a member poll, and starts dropping the waiters of a node that is gone.
     pub(crate) fn look<S: StateStore>(&mut self, core: &Arc<NodeCore<S>>, survey: &Survey) {
-        // Whoever hears from no majority is the one who is gone.
+        // If no majority answers this leader, then it is the leader that is cut off, not the others.
         if !core.holds_lease() {
             self.silent.clear();
             return;
@@ -51,16 +51,16 @@ impl AbsentNodes {
         for node in homes.into_iter().filter(|node| !answers(node)) {
             let since = *self.silent.entry(node).or_insert_with(Instant::now);
             let busy = self.under_way.as_ref().is_some_and(|task| !task.is_finished());
-            // Who has left the cluster will not come back.
+            // A node that has left the cluster will not return, so do not wait for it.
             if !busy && (since.elapsed() >= GONE_AFTER || !survey.contains_key(&node)) {
-                tracing::info!(node, "giving up those who wait for locks at a node that is gone");
+                tracing::info!(node, "dropping the lock waiters of a node that is gone");
                 self.under_way = Some(tokio::spawn(drop_those_at(core.clone(), node)));
             }
         }
     }
 }
 
-/// A node's own part, once after its start.
+/// Drops the waiters of this node's earlier runs. Runs once, after startup.
 pub async fn give_up_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>) {
     let (node, run) = (core.book.id, core.run);
     let mut applied = core.applied.clone();
@@ -71,7 +71,7 @@ pub async fn give_up_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>) {
     {
         return;
     }
-    // What an earlier run proposed is known when this node has caught up.
+    // Catch up first, so that the state includes the waiters that earlier runs proposed.
     while core.catch_up().await.is_err() {
         if core.stopping.is_cancelled() {
             return;
@@ -79,15 +79,15 @@ pub async fn give_up_earlier_runs<S: StateStore>(core: Arc<NodeCore<S>>) {
         tokio::time::sleep(RETRY_AFTER).await;
     }
     match core.homes() {
-        // Of this run, or of an earlier one: apply tells them apart.
+        // These waiters may belong to this run or to an earlier one. Applying the command tells them apart.
         Ok(homes) if homes.contains(&node) => drop_those_before(core, node, run).await,
         Ok(_) => {}
         Err(error) => (core.on_fatal)(error.to_string()),
     }
 }
 
-/// As the leader, and as nobody else: what it proposes is never sent on, and not proposed again. If it did not go
-/// through, the next survey finds the node silent still, or back.
+/// Drops all waiters of a silent node. The command is proposed only on this node, as the leader: it is never forwarded,
+/// and not retried after a failure. The next member poll decides again, because the node may be back by then.
 async fn drop_those_at<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) {
     let command = own_command(Command::DropWaiters(DropWaiters { node, except: None }), OF_THE_NODE).encode();
     loop {
@@ -103,7 +103,8 @@ async fn drop_those_at<S: StateStore>(core: Arc<NodeCore<S>>, node: u64) {
     }
 }
 
-/// As the node itself, wherever the leader is, until it went through: nobody of this run is among them.
+/// Drops the waiters of this node's earlier runs. The command may be forwarded to the leader and is retried until it is
+/// applied. That is safe, because it never affects the waiters of this run.
 async fn drop_those_before<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run: RunId) {
     let except = Some(run);
     let command = own_command(Command::DropWaiters(DropWaiters { node, except }), OF_THE_NODE).encode();
@@ -120,7 +121,7 @@ async fn drop_those_before<S: StateStore>(core: Arc<NodeCore<S>>, node: u64, run
             },
             Err(ReplicaError::ShuttingDown) => return,
             Err(error) => {
-                tracing::warn!(%error, "failed to drop those who waited at an earlier run, trying again");
+                tracing::warn!(%error, "failed to drop the lock waiters of an earlier run, trying again");
                 tokio::time::sleep(RETRY_AFTER).await;
             }
         }

@@ -1,4 +1,4 @@
-//! Who waits for news of a room, a lock or a session on this node.
+//! Wakes the tasks on this node that wait for a change of a room, a lock or a session.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -6,23 +6,23 @@ use std::sync::Mutex;
 use quorate_state_machine::Topic;
 use tokio::sync::watch;
 
-/// One watch channel for each topic that somebody watches. A topic without watchers goes at its next
-/// change, or when the table has doubled: it stays within twice the API's bounds on streams and waits.
+/// One watch channel per watched topic. A topic without watchers is removed at its next change, or when the table has
+/// doubled in size. So the table stays within twice the API's limits on streams and waits.
 #[derive(Debug, Default)]
 pub struct Watchers {
-    /// Held for a look-up or a sweep, never across an await.
+    /// The lock is held only for a look-up or a sweep, never across an await.
     topics: Mutex<Topics>,
 }
 
 #[derive(Debug, Default)]
 struct Topics {
-    /// In order, so that who is woken first is no accident.
+    /// An ordered map, so that watchers are woken in a deterministic order.
     senders: BTreeMap<Topic, watch::Sender<u64>>,
-    /// So many were left by the last sweep.
+    /// The number of topics left after the last sweep.
     kept: usize,
 }
 
-/// A table this small is not worth a sweep.
+/// The table is swept only if it has more topics than this.
 const SWEEP_ABOVE: usize = 64;
 
 impl Watchers {
@@ -56,7 +56,7 @@ impl Watchers {
         }
     }
 
-    /// Wakes all watchers: the state was replaced as a whole.
+    /// Wakes all watchers. Called after the whole state was replaced.
     pub fn notify_all(&self, revision: u64) {
         let topics = self.topics.lock().expect("no panic while the lock is held");
         for sender in topics.senders.values() {

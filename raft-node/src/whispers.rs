@@ -1,5 +1,5 @@
-//! What nodes tell each other that is worth nothing a minute later: who is typing, who is there. It is never stored, and
-//! may be lost. It has a connection of its own, so that nothing waits behind it.
+//! Gossip between nodes: short-lived information such as typing and presence. It is never stored, and may be lost. It
+//! has its own connection, so that it delays no other traffic.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -12,18 +12,18 @@ use tokio::sync::{Semaphore, broadcast, mpsc};
 use crate::node::NodeCore;
 use crate::peers::frame::{Blob, Purpose, Request};
 
-/// What waits to be told. Beyond it, it is lost.
+/// The maximum number of messages that wait to be sent. Beyond it, new ones are dropped.
 const QUEUE_MAX: usize = 1024;
-/// What was heard and waits for the reader here. One who is slower misses the oldest.
+/// The maximum number of received messages that wait for a subscriber. A slower subscriber misses the oldest.
 const HEARD_MAX: usize = 4096;
-/// What goes out together.
+/// The maximum number of messages in one batch.
 const PACK_MAX: usize = 256;
-/// So that there is something to pack.
+/// How long to wait after the first message, so that more can join its batch.
 const GATHER: Duration = Duration::from_millis(50);
-/// Packs on their way to one node. One that does not answer is told no more.
+/// The maximum number of unanswered batches to one node. Beyond it, that node misses new batches.
 const IN_FLIGHT_MAX: usize = 4;
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// The cluster version from which all nodes understand it.
+/// The first cluster version in which all nodes understand gossip.
 const SINCE: u32 = 4;
 
 pub struct Whispers {
@@ -48,10 +48,10 @@ impl Whispers {
         let _ = self.queue.try_send(news);
     }
 
-    /// From another node.
+    /// Passes messages from another node to the local subscribers.
     pub fn hear(&self, news: Vec<Blob>) {
         for Blob(news) in news {
-            // Nobody may listen yet.
+            // Sending fails if there is no subscriber yet.
             let _ = self.heard.send(news);
         }
     }
@@ -61,7 +61,7 @@ impl Whispers {
     }
 }
 
-/// Tells the other nodes what there is to tell, for as long as the node runs.
+/// Sends the queued gossip to all other members in batches, for as long as the node runs.
 pub(crate) async fn tell_the_others<S: StateStore>(core: Arc<NodeCore<S>>) {
     let waiting = core
         .whispers
@@ -69,7 +69,7 @@ pub(crate) async fn tell_the_others<S: StateStore>(core: Arc<NodeCore<S>>) {
         .lock()
         .expect("nothing panics while it holds the lock")
         .take();
-    let mut waiting = waiting.expect("there is one such task");
+    let mut waiting = waiting.expect("this task is started only once");
     let mut places: BTreeMap<u64, Arc<Semaphore>> = BTreeMap::new();
     while let Some(first) = waiting.recv().await {
         tokio::time::sleep(GATHER).await;
@@ -87,7 +87,7 @@ pub(crate) async fn tell_the_others<S: StateStore>(core: Arc<NodeCore<S>>) {
             };
             let (pool, news) = (Arc::clone(&core.pool), news.iter().cloned().map(Blob).collect());
             tokio::spawn(async move {
-                // What did not arrive is not told again.
+                // A failed batch is not sent again.
                 let _ = pool.call(to, Purpose::News, Request::Whisper { news }, TIMEOUT).await;
                 drop(place);
             });

@@ -1,5 +1,5 @@
-//! Who the peers are. Identity is the cluster id, the node id and the store id; an address is only
-//! where a node was last said to be.
+//! The list of this node's peers. A peer is identified by its cluster id, node id and store id. Its address is only the
+//! last one reported for it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, RwLock};
@@ -15,34 +15,35 @@ pub struct PeerBook {
     pub id: u64,
     pub store_id: u128,
     pub(crate) confirmations: Confirmations,
-    /// Held for look-ups only, never across an await.
+    /// The lock is held only for look-ups, never across an await.
     known: RwLock<Known>,
-    /// Counts what was learned about who may be a peer, so that open connections are checked again.
+    /// A counter that increases when the set of allowed peers may have changed, so that open connections are checked
+    /// again.
     news: watch::Sender<u64>,
 }
 
 #[derive(Debug, Default)]
 struct Known {
     cluster_id: Option<String>,
-    /// From this node's own flags, or from the cluster that it asked to join. Where the log knows a node,
-    /// this is only where else it may be: an operator who moves all nodes at once changes the flags, and
-    /// the log cannot say so before a majority has met.
+    /// Addresses from this node's flags, or from the cluster that it asked to join. For a node that the log lists, a
+    /// hint is only a fallback address. It is needed when an operator moves all nodes at once: the flags have the new
+    /// addresses, but the log cannot record them until a majority has connected.
     hints: BTreeMap<u64, InitialMember>,
     members: BTreeMap<u64, Member>,
-    /// Nodes that were members once, with their store ids.
+    /// The store ids of former members, by node id.
     removed: Arc<BTreeMap<u64, u128>>,
-    /// Being contacted, to become a learner.
+    /// The node that the leader is contacting in order to add it as a learner.
     candidate: Option<InitialMember>,
 }
 
-/// Why a node at the other end is not who it must be.
+/// Why the node at the other end of a connection fails the identity check.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Stranger {
     #[error(
         "node {id} has store {found:032x}, but the cluster knows it with store {known:032x}: its disk was wiped or swapped"
     )]
     OtherStore { id: u64, known: u128, found: u128 },
-    #[error("node {id} belongs to cluster {found}, this one to {own}")]
+    #[error("node {id} belongs to cluster {found}, but this node belongs to cluster {own}")]
     OtherCluster { id: u64, own: String, found: String },
     #[error("node {id} is not a member of this cluster")]
     NotAMember { id: u64 },
@@ -73,8 +74,8 @@ impl PeerBook {
         self.write().cluster_id = Some(cluster_id);
     }
 
-    /// A node that has missed the first membership learns the cluster's id from a peer that knows this
-    /// very store.
+    /// Adopts a peer's cluster id if this node has none yet and the peer knows this node with its actual store id. This
+    /// is how a node that missed the first membership entry learns the id.
     pub fn adopt_cluster_id(&self, cluster_id: Option<&str>, own_store_there: Option<u128>) {
         if let Some(cluster_id) = cluster_id
             && own_store_there == Some(self.store_id)
@@ -83,13 +84,13 @@ impl PeerBook {
         }
     }
 
-    /// What a node that joins was told by the cluster.
+    /// Replaces the address hints with those that the cluster sent to this joining node.
     pub fn set_hints(&self, hints: &[InitialMember]) {
         self.write().hints = by_id(hints);
         self.tell();
     }
 
-    /// Called for each effective membership.
+    /// Replaces the members. Called whenever the effective membership changes.
     pub fn set_members(&self, membership: &Membership) {
         self.write().members = membership.nodes().map(|(id, member)| (*id, member.clone())).collect();
         self.tell();
@@ -100,7 +101,8 @@ impl PeerBook {
         self.tell();
     }
 
-    /// The node that the leader tries to contact; none when it has become a learner or was given up.
+    /// Sets the node that the leader is trying to contact. Pass `None` once it has become a learner or the leader has
+    /// given up.
     pub fn set_candidate(&self, candidate: Option<InitialMember>) {
         self.write().candidate = candidate;
     }
@@ -109,17 +111,17 @@ impl PeerBook {
         self.news.send_modify(|news| *news += 1);
     }
 
-    /// Changes when somebody who was welcome may not be any more.
+    /// Returns a receiver that is notified whenever a peer that was allowed may have become disallowed.
     pub fn news(&self) -> watch::Receiver<u64> {
         self.news.subscribe()
     }
 
-    /// Members by id, as the log knows them.
+    /// Returns the members by id, as listed in the log.
     pub fn members(&self) -> BTreeMap<u64, Member> {
         self.read().members.clone()
     }
 
-    /// A cluster is known: this node was initialised or has heard from one that is.
+    /// Returns whether this node knows a membership: it was initialised, or was contacted by a node that is.
     pub fn has_members(&self) -> bool {
         !self.read().members.is_empty()
     }
@@ -128,7 +130,7 @@ impl PeerBook {
         self.read().removed.contains_key(&id)
     }
 
-    /// Where a node may be, the likeliest first.
+    /// Returns the addresses at which a node may be reached, the likeliest first.
     pub fn peer_addrs(&self, id: u64) -> Vec<String> {
         let known = self.read();
         let candidate = known.candidate.as_ref().filter(|candidate| candidate.id == id);
@@ -148,25 +150,25 @@ impl PeerBook {
         member.or_else(|| known.hints.get(&id).map(|hint| hint.client_url.clone()))
     }
 
-    /// The store that the cluster knows under this id.
+    /// Returns the store id that the membership lists for this node id.
     pub fn known_store(&self, id: u64) -> Option<u128> {
         self.read().members.get(&id).map(|member| member.store_id)
     }
 
-    /// The most that this member is known to have synced.
+    /// Returns the greatest progress that this member is known to have synced.
     pub fn confirmed_by(&self, id: u64) -> Option<Progress> {
         self.known_store(id).map(|store| self.confirmations.of(store))
     }
 
-    /// Records that this member has confirmed this as synced.
+    /// Records that the member has confirmed `progress` as synced.
     pub(crate) fn confirm(&self, id: u64, progress: Progress) {
         if let Some(store) = self.known_store(id) {
             self.confirmations.record(store, progress);
         }
     }
 
-    /// Whether a node may be of this cluster, whatever its store: it is listed or a member, and names
-    /// no other cluster.
+    /// Returns whether a node may belong to this cluster, regardless of its store id: it must be in the hints or the
+    /// membership, and must not claim another cluster.
     pub fn may_be_peer(&self, id: u64, cluster_id: Option<&str>) -> bool {
         let known = self.read();
         let same_cluster = match (known.cluster_id.as_deref(), cluster_id) {
@@ -176,9 +178,8 @@ impl PeerBook {
         same_cluster && (known.hints.contains_key(&id) || known.members.contains_key(&id))
     }
 
-    /// Checks the other end of a connection against what this node knows. Before there is a
-    /// membership, the nodes of `--initial-cluster` are let in: the handshake's other side checks
-    /// what it knows.
+    /// Checks the identity of the node at the other end of a connection. Until there is a membership, the nodes of
+    /// `--initial-cluster` are accepted; the other end of the handshake still makes its own check.
     pub fn check(&self, id: u64, store_id: u128, cluster_id: Option<&str>) -> Result<(), Stranger> {
         let known = self.read();
         if let (Some(own), Some(found)) = (known.cluster_id.as_deref(), cluster_id)
@@ -198,12 +199,13 @@ impl PeerBook {
                 found: store_id,
             }),
             None if known.members.is_empty() && known.hints.contains_key(&id) => Ok(()),
-            // It is asked who it is; what it says decides whether it becomes a learner.
+            // A node that is being added is accepted so that it can identify itself. Its reply decides whether it
+            // becomes a learner.
             None if known.candidate.as_ref().is_some_and(|candidate| candidate.id == id) => Ok(()),
             None if known.removed.contains_key(&id) => Err(Stranger::Removed { id }),
-            // A node that lags, or that died before it knew of any membership, has not heard of its newest
-            // peers yet, and can hear of them only from them: Raft's servers take requests from servers that
-            // are not in their configuration (Raft paper, section 6).
+            // If this node lags, or crashed before it learned any membership, it does not know its newest peers, and
+            // can learn of them only from those peers. So it accepts any node of the same cluster: Raft servers process
+            // requests from servers that are not in their configuration (Raft paper, section 6).
             None if known.cluster_id.is_some() && known.cluster_id.as_deref() == cluster_id => Ok(()),
             None => Err(Stranger::NotAMember { id }),
         }

@@ -1,8 +1,8 @@
-//! What each node has confirmed as synced, and the checks that this node still has what it confirmed
+//! Records what each node has confirmed as synced, and checks that this node still has everything that it confirmed
 //! ([ADR 23](../../../docs/adr/0023-nodes-that-went-back-in-time.md)).
 //!
-//! Peers only send their records. The node that a record is about compares it with its own log. The record is older than
-//! that comparison, so a healthy node always passes.
+//! Peers only send their records. The node that a record describes compares the record with its own log. The record is
+//! always older than that comparison, so a healthy node always passes.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 use super::leader_changes::LeaderChanges;
 
-/// How far a node has come: its vote, and then an entry of its log. It never decreases on a healthy node, because a
-/// node removes entries only under a greater vote.
+/// A node's vote and an entry of its log, compared in that order. It never decreases on a healthy node, because a node
+/// removes entries only under a greater vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Encode, Decode)]
 #[non_exhaustive]
 pub struct Progress {
@@ -25,7 +25,8 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Of a node that has applied this entry. It synced the entry first, and before that a vote for the entry's leader.
+    /// Returns the progress of a node that has applied `entry`. That node must have synced the entry, and before that a
+    /// vote for the entry's leader.
     pub(crate) fn of_applied(entry: LogId) -> Self {
         Self {
             term: entry.term,
@@ -34,7 +35,7 @@ impl Progress {
         }
     }
 
-    /// Of a node with this log and state. After a snapshot the state can be ahead of the log.
+    /// Returns the progress of a node with this log and state. After a snapshot, the state can be ahead of the log.
     fn of_own((log, applied): OwnState) -> Self {
         let entry = log.last.max(applied);
         let vote = log.vote.map(|vote| (vote.term, vote.leader));
@@ -74,9 +75,9 @@ pub(crate) type OwnState = (LogState, Option<LogId>);
 
 #[derive(Default)]
 pub(crate) struct Confirmations {
-    /// By store id, one for each member. Held for a look-up, never across an await.
+    /// The progress of each member, by store id. The lock is held only for a look-up, never across an await.
     by_store: Mutex<BTreeMap<u128, Progress>>,
-    /// Unset while the node has no Raft log yet. Then every check passes.
+    /// Reads this node's own log and state. Unset until the node has a Raft log; until then every check passes.
     own: OnceLock<Box<dyn Fn() -> OwnState + Send + Sync>>,
     refusal: OnceLock<Refusal>,
     refused: CancellationToken,
@@ -87,10 +88,10 @@ impl Confirmations {
     /// Sets how the checks read this node's own log and state.
     pub(crate) fn set_own(&self, own: impl Fn() -> OwnState + Send + Sync + 'static) {
         let was_set = self.own.set(Box::new(own)).is_err();
-        assert!(!was_set, "the confirmations belong to one node");
+        assert!(!was_set, "set_own may be called only once");
     }
 
-    /// Records that the node with this store has confirmed this as synced.
+    /// Records that the node with this store id has confirmed `progress` as synced.
     pub(crate) fn record(&self, store: u128, progress: Progress) {
         let mut by_store = self.by_store();
         let known = by_store.entry(store).or_default();
@@ -109,7 +110,7 @@ impl Confirmations {
         self.by_store().retain(|store, _| is_member(*store));
     }
 
-    /// Refuses this node if it has less than a peer knows it to have confirmed.
+    /// Refuses this node if its progress is less than `confirmed`, which the peer `told_by` has recorded for it.
     pub(crate) fn check_progress(&self, told_by: u64, confirmed: Progress) -> Result<(), Refusal> {
         if let Some(own) = self.own.get() {
             let found = Progress::of_own(own());
@@ -124,14 +125,16 @@ impl Confirmations {
         self.check()
     }
 
-    /// Refuses this node if these entries of a leader's log show that the leader lacks an entry that is committed here.
-    /// openraft does not compare committed entries: it would append to a history that differs from the leader's.
+    /// Refuses this node if `entries`, taken from a leader's log, show that the leader lacks an entry that is committed
+    /// here. openraft does not compare committed entries, so it would append to a history that differs from the
+    /// leader's.
     pub(crate) fn check_history(&self, vote: Vote, mut entries: impl Iterator<Item = LogId>) -> Result<(), Refusal> {
         if let Some((log, applied)) = self.own.get().map(|own| own())
             && let Some(committed) = log.committed.max(applied)
             && entries.any(|entry| !fit_one_log(entry, committed))
         {
-            // Read after the commit, so it is at least the vote of the leader that committed. An earlier leader may lack the entry.
+            // Our own vote is read after the commit, so it is at least the vote of the leader that committed the entry.
+            // A leader with a lower vote may legitimately lack the entry.
             let own = self.own.get().map(|own| Progress::of_own(own())).unwrap_or_default();
             if (vote.term, vote.leader) >= (own.term, own.leader) {
                 let leader = vote.leader;
@@ -141,15 +144,15 @@ impl Confirmations {
         self.check()
     }
 
-    /// An error from the moment that a check has failed.
+    /// Returns an error if any check has ever failed.
     pub(crate) fn check(&self) -> Result<(), Refusal> {
         self.refusal.get().map_or(Ok(()), |refusal| Err(*refusal))
     }
 
-    /// Returns when a check has failed.
+    /// Waits until a check has failed.
     pub(crate) async fn refused(&self) -> Refusal {
         self.refused.cancelled().await;
-        *self.refusal.get().expect("it is set before the token is cancelled")
+        *self.refusal.get().expect("the refusal is set before the token is cancelled")
     }
 
     fn refuse(&self, refusal: Refusal) {
@@ -168,7 +171,8 @@ impl fmt::Debug for Confirmations {
     }
 }
 
-/// Whether one log can hold both entries: it has one entry at each index, and leaders never decrease along it.
+/// Returns whether both entries can be in the same log. A log has one entry per index, and its leader ids never
+/// decrease.
 fn fit_one_log(a: LogId, b: LogId) -> bool {
     match a.index.cmp(&b.index) {
         std::cmp::Ordering::Equal => a == b,
@@ -192,7 +196,8 @@ mod tests {
         }
     }
 
-    /// A node that has voted in term 3, has entries up to 3-20, and has applied 3-10.
+    /// Builds a node that has voted in term 3, and whose entries of that term are in the log up to index 20 and applied
+    /// up to index 10.
     fn node() -> Confirmations {
         let log = LogState {
             last: Some(id(3, 20)),
@@ -211,9 +216,9 @@ mod tests {
             node().check_progress(2, confirmed).is_ok()
         };
         assert!(passes(3, Some(id(3, 20))) && passes(3, None) && passes(0, None));
-        assert!(passes(2, Some(id(2, 99))), "a later leader may have cut its log");
+        assert!(passes(2, Some(id(2, 99))), "a later leader may have truncated the node's log");
         assert!(!passes(3, Some(id(3, 21))));
-        assert!(!passes(4, None), "it has forgotten a vote");
+        assert!(!passes(4, None), "the node has forgotten a vote");
     }
 
     #[test]

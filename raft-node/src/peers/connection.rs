@@ -1,4 +1,4 @@
-//! A dialled connection for calls: many in flight, each reply matched to its call by number.
+//! An outgoing connection for calls. Many calls can be in flight; each reply is matched to its call by id.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,8 +16,8 @@ use super::frame::{Frame, Purpose, Reply, Request, decode_frame, encode_frame};
 use super::handshake::{Greeted, HANDSHAKE_TIMEOUT, HandshakeError, Wire, greet};
 use super::pool::Pool;
 
-/// Frames waiting for the socket. When it is full the caller waits: the peer or the network is
-/// slower than we are, and the callers' own deadlines decide.
+/// The maximum number of frames that wait for the socket. The queue fills when the peer or the network is too slow.
+/// Callers then wait for space, up to their own deadlines.
 const SEND_QUEUE_FRAMES: usize = 256;
 
 #[derive(Debug, thiserror::Error)]
@@ -32,7 +32,7 @@ pub enum DialError {
     NoAddress(u64),
     #[error("{0}")]
     Failed(String),
-    #[error("the last attempt failed a moment ago: {0}")]
+    #[error("not retrying yet, because the last attempt to connect has just failed: {0}")]
     BackingOff(String),
 }
 
@@ -44,16 +44,16 @@ pub enum CallError {
     /// The connection ended before the request was handed to it.
     #[error("the connection ended before the request was sent")]
     Closed,
-    /// It was or may have been sent: the peer may have acted on it.
+    /// The request may have been sent, so the peer may have acted on it.
     #[error("the connection ended before the reply came")]
     Lost,
     #[error("no reply within {0} ms")]
     Timeout(u128),
-    #[error("the peer sent another kind of reply: {0}")]
+    #[error("the peer sent an unexpected reply: {0}")]
     Protocol(String),
 }
 
-/// Dials an address and finds out who answers.
+/// Dials an address and performs the handshake, which checks that node `to` answers.
 pub(super) async fn reach(
     addr: String,
     pool: &Pool,
@@ -71,7 +71,7 @@ pub(super) async fn reach(
             });
         }
     };
-    // Not part of `within`: that says whether somebody listens.
+    // The handshake has its own time-out, because `within` only tests whether anything listens at the address.
     let opened = match timeout(HANDSHAKE_TIMEOUT, pool.transport.secure(link, &addr)).await {
         Ok(opened) => opened.map_err(HandshakeError::from),
         Err(_) => Err(HandshakeError::Silence),
@@ -91,10 +91,10 @@ pub struct Connection {
     next_id: AtomicU64,
     /// Bounded by `SEND_QUEUE_FRAMES`.
     send: mpsc::Sender<Bytes>,
-    /// Held for a look-up only, never across an await. Bounded by the callers: each has at most one
-    /// entry for each call that it waits for.
+    /// The calls that wait for a reply, one entry each, so the callers bound its size. The lock is held only for a
+    /// look-up, never across an await.
     pending: Pending,
-    /// Milliseconds after `began` at which the peer last said something.
+    /// The time of the last frame from the peer, in milliseconds after `began`.
     heard_ms: Arc<AtomicU64>,
     began: Instant,
     closed: CancellationToken,
@@ -124,7 +124,7 @@ impl Connection {
             let write_all = async {
                 while let Some(frame) = queue.recv().await {
                     sink.feed(frame).await?;
-                    // Whatever else waits goes out with the same flush.
+                    // Send all other queued frames with the same flush.
                     while let Ok(frame) = queue.try_recv() {
                         sink.feed(frame).await?;
                     }
@@ -162,13 +162,13 @@ impl Connection {
         }
     }
 
-    /// How long the peer has said nothing.
+    /// Returns the time since the last frame from the peer.
     pub fn silent_for(&self) -> Duration {
         let heard = Duration::from_millis(self.heard_ms.load(Ordering::Relaxed));
         self.began.elapsed().saturating_sub(heard)
     }
 
-    /// Ends the connection; whoever waits for a reply on it is told that it is lost.
+    /// Closes the connection. Calls that wait for a reply fail with `CallError::Lost`.
     pub fn hang_up(&self) {
         self.closed.cancel();
     }
@@ -177,12 +177,12 @@ impl Connection {
         self.closed.is_cancelled()
     }
 
-    /// Returns when the connection has ended, whoever ended it.
+    /// Waits until either side has closed the connection.
     pub async fn closed(&self) {
         self.closed.cancelled().await;
     }
 
-    /// One request and its reply.
+    /// Sends a request and waits for its reply, for at most `within`.
     pub async fn call(&self, request: Request, within: Duration) -> Result<Reply, CallError> {
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let frame = encode_frame(&Frame { id, body: request });
@@ -212,7 +212,7 @@ impl Connection {
     }
 }
 
-/// Removes a call from the table however it ends, so that a caller who gave up leaves nothing.
+/// A guard that removes a call from the pending table when it is dropped, so that a cancelled call leaves no entry.
 struct Forget<'a> {
     pending: &'a Pending,
     id: u64,

@@ -1,4 +1,5 @@
-//! What nodes ask each other about the contents of files. Variants are never reordered.
+//! Requests and replies between nodes about the contents of files. Never reorder variants: their numbers are on the
+//! wire.
 
 use bincode::{Decode, Encode};
 use quorate_state_machine::Revision;
@@ -6,7 +7,7 @@ use quorate_state_machine::contents::Content;
 
 #[derive(Debug, Clone, Copy, Encode, Decode)]
 pub enum FileRequest {
-    /// Get a synced copy, best from this node. Repeated for as long as the answer is `NotYet`.
+    /// Asks the peer to store a synced copy, preferably fetched from node `from`. Repeated while the reply is `NotYet`.
     Hold {
         content: Content,
         from: u64,
@@ -15,7 +16,7 @@ pub enum FileRequest {
         content: Content,
         block: u64,
     },
-    /// Are all contents here that the state named at this revision, except those that are lost?
+    /// Asks whether the peer has all contents that the state referenced at this revision, except those that are lost.
     HasAll {
         revision: Revision,
     },
@@ -26,7 +27,7 @@ pub enum FileReply {
     Done,
     NotYet,
     Block(Vec<u8>),
-    /// The block is missing here, or damaged.
+    /// The peer's copy of the block is missing or damaged.
     Lacking,
     DiskFull,
     Failed(String),

@@ -12,7 +12,7 @@ use tokio::time::timeout;
 /// The next address is tried after this time, or as soon as an attempt fails.
 const NEXT_AFTER: Duration = Duration::from_millis(100);
 
-/// If all attempts fail, the error is that of the last one.
+/// Returns the first attempt that succeeds. If all fail, returns the error of the last one.
 pub(super) async fn connect<T, F>(addresses: Vec<SocketAddr>, attempt: impl Fn(SocketAddr) -> F) -> io::Result<T>
 where
     F: Future<Output = io::Result<T>>,
@@ -45,7 +45,7 @@ mod tests {
     const REFUSING: u16 = 2;
     const LISTENING: u16 = 3;
 
-    /// The outcome, and the milliseconds that it took. None: it still waits after a second.
+    /// Returns the outcome and the milliseconds that it took, or `None` if it is still pending after a second.
     async fn dial(ports: &[u16]) -> Option<(Result<u16, io::ErrorKind>, u128)> {
         let addresses = ports.iter().map(|port| SocketAddr::from(([127, 0, 0, 1], *port)));
         let attempt = |address: SocketAddr| async move {

@@ -1,10 +1,12 @@
-//! Who has lately followed this node: when what each peer has answered was sent.
+//! Tracks which peers have recently acknowledged this node as leader: for each peer, the send time of the newest
+//! request that it has answered.
 //!
-//! openraft keeps such times as well, and confirms a read by them. But it takes an answer to entries for an answer to
-//! all appends behind them that end at the same entry, at the time of the last: an append that only tells of a commit
-//! may have been sent after the answer was given, or wait yet ([`super::append_stream`]). A leader that stood still for so long
-//! that another was elected, and then finds the old answer in its socket, could so confirm a read that it must not answer. So a
-//! read is not answered before these times confirm it too.
+//! openraft keeps such times too, and uses them to confirm reads. But it counts a reply to entries as a reply to all
+//! later appends that end at the same entry, and records the time of the last of them. Such an append, which only
+//! announces a commit, may have been sent after the peer replied, or may still be held ([`super::append_stream`]).
+//! Suppose that a leader is paused until another one is elected, and then finds the old reply in its socket. openraft
+//! could then confirm a read that this leader must not answer. So a read is answered only when the times in this module
+//! confirm it too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,14 +16,14 @@ use tokio::time::{Instant, timeout};
 use crate::quorum::each_has_quorum;
 use crate::read_index::ROUND_TIMEOUT;
 
-/// When a request was sent that says who leads, and in which term.
+/// The term and send time of a request that this node sent as leader.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sent {
     pub term: u64,
     pub at: Instant,
 }
 
-/// One entry for each peer that ever was: they are as few as the changes of the membership.
+/// The newest answered request of each peer. Entries are never removed: the map grows only with membership changes.
 #[derive(Debug)]
 pub struct Followed {
     newest: watch::Sender<BTreeMap<u64, Sent>>,
@@ -35,7 +37,7 @@ impl Default for Followed {
 }
 
 impl Followed {
-    /// The peer has answered, as a follower, what was sent then.
+    /// Records that the peer has answered, as a follower, the request described by `sent`.
     pub fn answered(&self, peer: u64, sent: Sent) {
         self.newest.send_if_modified(|newest| {
             let before = newest.get(&peer);
@@ -47,8 +49,9 @@ impl Followed {
         });
     }
 
-    /// Waits until a majority of each set of voters has followed this node in the term since then; false if that takes
-    /// longer than a round may. `this` is the node itself.
+    /// Waits until a majority of each set of voters has answered a request that was sent in `since.term`, at or after
+    /// `since.at`. Returns false if that takes longer than `ROUND_TIMEOUT`. `this` is this node's id, which always
+    /// counts.
     pub async fn by_majority(&self, since: Sent, this: u64, configs: impl Fn() -> Vec<BTreeSet<u64>>) -> bool {
         let mut newest = self.newest.subscribe();
         let confirmed = newest.wait_for(|newest| {
@@ -76,7 +79,7 @@ mod tests {
         Sent { term, at }
     }
 
-    /// Whether node 1 is confirmed by what has been answered by now.
+    /// Returns whether the replies so far confirm node 1 as leader.
     async fn is_confirmed(followed: &Followed, since: Sent, configs: &[&[u64]]) -> bool {
         let configs: Vec<BTreeSet<u64>> = configs.iter().map(|voters| voters.iter().copied().collect()).collect();
         followed.by_majority(since, 1, || configs.clone()).await
@@ -93,24 +96,24 @@ mod tests {
         followed.answered(2, sent(3, before));
         assert!(
             !is_confirmed(&followed, since, three).await,
-            "what was sent before proves nothing"
+            "a reply to an earlier request proves nothing"
         );
         followed.answered(3, sent(2, since.at + MOMENT));
-        assert!(!is_confirmed(&followed, since, three).await, "nor does another term");
+        assert!(!is_confirmed(&followed, since, three).await, "a reply in another term proves nothing");
         followed.answered(2, since);
         assert!(is_confirmed(&followed, since, three).await);
         assert!(!is_confirmed(&followed, since, &[&[1, 2, 3, 4, 5]]).await);
         assert!(
             !is_confirmed(&followed, since, &[&[1, 2, 3], &[1, 4, 5]]).await,
-            "each set needs its own"
+            "each set of voters needs its own majority"
         );
         followed.answered(5, since);
         assert!(is_confirmed(&followed, since, &[&[1, 2, 3], &[1, 4, 5]]).await);
         assert!(
             is_confirmed(&Followed::default(), since, &[&[1]]).await,
-            "it follows itself"
+            "a single voter confirms itself"
         );
-        assert!(!is_confirmed(&followed, since, &[]).await, "nobody is no majority");
+        assert!(!is_confirmed(&followed, since, &[]).await, "no voters means no majority");
     }
 
     #[tokio::test(start_paused = true)]
@@ -135,6 +138,6 @@ mod tests {
         tokio::task::yield_now().await;
         followed.answered(3, since);
         assert!(waiting.await.unwrap());
-        assert_eq!(since.at, Instant::now(), "without waiting for the bound");
+        assert_eq!(since.at, Instant::now(), "the waiter wakes before the time-out");
     }
 }

@@ -1,5 +1,5 @@
-//! Requests and replies between nodes, and how they are written: kind, version and bincode (see `codec`), in
-//! frames that are checked (see [`super::framing`]). Variants are never reordered: their number is on the wire.
+//! Requests and replies between nodes, and their encoding: kind, version and bincode (see `codec`), inside checksummed
+//! frames (see [`super::framing`]). Never reorder variants: their numbers are on the wire.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,54 +24,57 @@ use crate::reports::Report;
 use crate::types::{AppendRequest, TypeConfig, to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 use crate::versions::Supported;
 
-/// The versions of this protocol that this build speaks. Version 1 had no checksums, and was never released.
-/// Version 3 says in the handshake which run of the process answers, and knows `LostLeader` and `FailoverVote`.
-/// In version 4 both ends of a handshake say what the other has confirmed, and there are `Report`, `Refused` and
-/// `LeaderChanges`.
+/// The oldest protocol version that this build supports.
+///
+/// - Version 1 had no checksums and was never released.
+/// - Version 3 adds the run id of the answering process to the handshake, and adds `LostLeader` and `FailoverVote`.
+/// - Version 4 makes each end of a handshake send the progress that the other end has confirmed, and adds `Report`,
+///   `Refused` and `LeaderChanges`.
 pub const PROTOCOL_MIN: u32 = 2;
 pub const PROTOCOL_MAX: u32 = 4;
-/// From this version on a peer takes part in a failover.
+/// The first protocol version in which a peer takes part in a failover.
 pub const PROTOCOL_FAILOVER: u32 = 3;
-/// From this version on a peer gives reports, and checks that it still has what it confirmed.
+/// The first protocol version in which a peer sends reports and checks that it still has what it confirmed.
 pub const PROTOCOL_REPORTS: u32 = 4;
 
 const VERSION: u8 = 1;
 
-/// What a connection is for. Each purpose has its own, so that none waits behind another's bytes.
+/// What a connection is for. Each purpose has its own connection, so that one kind of traffic never delays another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Encode, Decode)]
 pub enum Purpose {
     /// Heartbeats, votes, leadership transfer, ReadIndex: small and urgent.
     Control,
     /// Entries, pipelined and in order.
     Append,
-    /// Clients' writes on their way to the leader.
+    /// Clients' writes that are forwarded to the leader.
     Forward,
-    /// Outside Raft: to ask who a node is and whether its store is empty, and to say that this node is refused.
+    /// Calls outside Raft: asking for a node's identity and whether its store is empty, and announcing that this node
+    /// is refused.
     Bootstrap,
-    /// Whole states for nodes that need more of the log than there is.
+    /// Snapshots, for nodes that need entries that were purged from the log.
     Snapshot,
-    /// What may be lost (see `whispers`). From cluster version 4 on.
+    /// Gossip, which may be lost (see `whispers`). Used from cluster version 4 on.
     News,
-    /// The contents of users' files. From cluster version 4 on.
+    /// The contents of users' files. Used from cluster version 4 on.
     Files,
 }
 
 #[derive(Debug, Encode, Decode)]
 pub struct Frame<T> {
-    /// A reply carries its request's number.
+    /// The request's id, which its reply repeats.
     pub id: u64,
     pub body: T,
 }
 
 #[derive(Debug, Encode, Decode)]
 pub enum Request {
-    /// A heartbeat, or entries outside a stream. `confirmed`: a majority has lately answered this
-    /// leader. One that nobody answers goes on sending, and must not pass for alive.
+    /// A heartbeat, or entries outside a stream. `confirmed` is true if a majority has recently answered this leader. A
+    /// leader that gets no replies keeps sending, and the receiver must not count it as alive.
     Append {
         append: Append,
         confirmed: bool,
     },
-    /// Part of a stream of appends. A new session begins when openraft starts a stream anew.
+    /// Part of a stream of appends. `session` changes whenever openraft restarts the stream.
     StreamAppend {
         session: u64,
         append: Append,
@@ -83,8 +86,8 @@ pub enum Request {
         to: u64,
         last_log_id: Option<LogId>,
     },
-    /// The leader confirms by a round of heartbeats that it leads and says up to which entry a read
-    /// must wait (Raft dissertation, section 6.4).
+    /// Asks the leader to confirm its leadership with a round of heartbeats, and to return the entry that must be
+    /// applied before a read is answered (Raft dissertation, section 6.4).
     ReadIndex,
     /// A client's write: an encoded `Envelope`.
     Forward {
@@ -92,7 +95,7 @@ pub enum Request {
         timeout_ms: u64,
     },
     Status,
-    /// A snapshot comes: one that was under way from this peer is given up.
+    /// Starts a snapshot transfer, and aborts any unfinished one from this peer.
     SnapshotBegin {
         vote: Vote,
         last_log_id: Option<LogId>,
@@ -100,40 +103,42 @@ pub enum Request {
         membership: Blob,
         manifest: Manifest,
     },
-    /// The chunks come in order, each after the one before was answered.
+    /// A chunk of the snapshot. Chunks are sent in order, each after the reply to the previous one.
     SnapshotChunk(Chunk),
-    /// All chunks were sent: install it.
+    /// Asks the receiver to install the snapshot, after all chunks were sent.
     SnapshotEnd,
-    /// A change of the cluster, for the leader.
+    /// An administrative request to the leader, such as a membership change.
     Admin {
         request: AdminRequest,
         timeout_ms: u64,
     },
-    /// The hash of the state after this entry, which is a mark.
+    /// Asks for the hash of the state after the entry at `index`, which must be a hash mark.
     StateHash {
         index: u64,
         timeout_ms: u64,
     },
-    /// Is the process gone that leads by this vote? Answered when the peer has lost it too, or when the time is up.
+    /// Asks whether the process of the leader with this vote is gone. The peer replies as soon as it has lost that
+    /// leader too, or after the time-out.
     LostLeader {
         leader: Vote,
         timeout_ms: u64,
     },
-    /// A vote in an election that was begun because the leader's process is gone (see `failover`).
+    /// A vote request in an election that was started because the leader's process is gone (see `failover`).
     FailoverVote(VoteAsk),
-    /// See `whispers`.
+    /// A batch of gossip (see `whispers`).
     Whisper {
         news: Vec<Blob>,
     },
     File(FileRequest),
-    /// See `reports`.
+    /// Asks for the peer's report (see `reports`).
     Report,
-    /// The sender must not take part any more, and ends (see `refusal`).
+    /// Announces that the sender must not take part in the cluster any more, and is exiting (see `refusal`).
     Refused {
         node: u64,
         reason: String,
     },
-    /// Comes before `SnapshotBegin`, and is answered like it (see `leader_changes`).
+    /// The sender's recent leader changes (see `leader_changes`). Sent before `SnapshotBegin`, and answered with
+    /// `SnapshotTaken`.
     LeaderChanges {
         vote: Vote,
         entries: Vec<LogId>,
@@ -155,43 +160,44 @@ pub enum Reply {
     Status(StatusAnswer),
     /// The node's Raft core has stopped.
     Stopped(String),
-    /// To the beginning of a snapshot and to each chunk.
+    /// The reply to `LeaderChanges`, `SnapshotBegin` and each `SnapshotChunk`.
     SnapshotTaken(Result<(), String>),
-    /// The snapshot is installed; the vote is the receiver's.
+    /// The reply to `SnapshotEnd`, with the receiver's vote.
     SnapshotInstalled(Result<Vote, String>),
     Admin(Result<AdminReply, AdminRefusal>),
-    /// Revision and hash.
+    /// The revision and the hash of the state.
     StateHash(Result<(u64, u128), String>),
     LostLeader(LostAnswer),
     Whispered,
     File(FileReply),
     Report(Report),
-    /// To `Refused`.
+    /// The reply to `Request::Refused`.
     Noted,
 }
 
-/// Whether the leader that was asked about is lost here too, and how far this node's log is. With the leader gone it
-/// grows no more.
+/// The reply to `LostLeader`: whether the answering node has lost that leader too, and where its log ends. The log
+/// cannot grow once the leader is gone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct LostAnswer {
     pub lost: bool,
     pub last_log_id: Option<LogId>,
 }
 
-/// Why a forwarded write has no outcome. All but `Unknown` mean: certainly not proposed there.
+/// Why a forwarded write has no outcome. Every variant except `Unknown` guarantees that the receiver did not propose
+/// it.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum ForwardError {
     NotLeader,
     Overloaded(String),
     ShuttingDown,
     DiskFull,
-    /// Proposed: it may be committed or not.
+    /// The write was proposed, and may or may not be committed.
     Unknown(String),
     /// The deadline passed before it was proposed.
     Expired,
 }
 
-/// What each member, voter or learner, has answered; none of those who were silent.
+/// The status reply of each member, voter or learner, by node id. `None` if the member did not reply.
 pub(crate) type Survey = BTreeMap<u64, Option<StatusAnswer>>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -201,11 +207,11 @@ pub struct StatusAnswer {
     pub term: u64,
     pub last_log: u64,
     pub applied: u64,
-    /// Less space is free on its disk than it must keep.
+    /// Whether the node's free disk space is below the required minimum.
     pub disk_low: bool,
-    /// The leader's.
+    /// The membership changes that the node reports. Only the leader's list is used.
     pub changes: Vec<Change>,
-    /// Which cluster versions its build can be part of.
+    /// The cluster versions that the node's build supports.
     pub versions: Supported,
 }
 
@@ -272,7 +278,7 @@ pub struct VoteAnswer {
     last_log_id: Option<LogId>,
 }
 
-/// Bytes that are copied as a whole, not one by one.
+/// A byte string that is encoded and decoded with one copy, instead of byte by byte.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Blob(pub Bytes);
 
@@ -315,7 +321,7 @@ impl Append {
         self.vote
     }
 
-    /// The entries that the append shows to be in the leader's log.
+    /// Returns the ids of all entries that this append proves to be in the leader's log.
     pub(crate) fn log_ids(&self) -> impl Iterator<Item = LogId> {
         let entries = self.entries.iter().map(|record| record.id);
         self.prev.into_iter().chain(self.commit).chain(entries)
@@ -387,7 +393,7 @@ impl StreamOutcome {
         }
     }
 
-    /// The outer error is a node whose core has stopped.
+    /// Converts to openraft's type. The outer error means that the peer's Raft core has stopped.
     pub fn into_raft(self) -> Result<StreamAppendResult<TypeConfig>, String> {
         match self {
             Self::Matching(id) => Ok(Ok(id.map(to_raft_log_id))),
@@ -407,7 +413,8 @@ impl VoteAsk {
         }
     }
 
-    /// The same without the leader's word for it: whether its lease counts is for the receiver to say.
+    /// Like `from_raft`, but clears the leadership transfer flag, so that the receiver decides whether the leader's
+    /// lease still counts.
     pub fn without_leave(request: &VoteRequest<TypeConfig>) -> Self {
         Self {
             leadership_transfer: false,
@@ -422,7 +429,7 @@ impl VoteAsk {
         }
     }
 
-    /// A failover's vote: the lease of the leader that was lost does not count.
+    /// Converts to a vote request for a failover, which ignores the lease of the lost leader.
     pub fn into_raft_past_lease(self) -> VoteRequest<TypeConfig> {
         VoteRequest {
             leadership_transfer: true,

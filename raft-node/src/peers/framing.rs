@@ -1,25 +1,26 @@
-//! How frames are cut out of the byte stream: a length, a checksum of the frame, a checksum of these two, then the
-//! frame. The head has its own, so that a damaged length is found at once, and not when as many bytes have come.
+//! Splits the byte stream into frames. Each frame follows a header with its length, its checksum, and a checksum of
+//! those two fields. The header has its own checksum so that a damaged length is detected at once, instead of after
+//! that many bytes have arrived.
 //!
-//! TCP's own checksum has 16 bits and ends at each device that takes packets apart. A flipped bit would be an entry
-//! of the log on one node and not on another, for ever; so a frame whose checksum is wrong ends its connection, and
-//! what it carried is sent again on the next.
+//! TCP's own checksum has only 16 bits, and is recomputed by every device that reassembles packets. A flipped bit would
+//! make a log entry differ between nodes forever. So a wrong checksum closes the connection, and the frame's contents
+//! are sent again on the next connection.
 
 use std::io;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use tokio_util::codec::{Decoder, Encoder};
 
-/// An append carries at most 2 MiB of entries (see `log_store`) or one entry, which is at most a
-/// full pack of commands; 16 MiB is well above both, and bounds what a peer can make us hold.
+/// The maximum size of a frame, which limits how much a peer can make this node buffer. It is well above the largest
+/// append: 2 MiB of entries (see `log_store`), or a single entry with a full batch of commands.
 const FRAME_BYTES_MAX: usize = 16 << 20;
-/// Length of the frame, its checksum, and the checksum of these.
+/// The size of the header: the frame's length, the frame's checksum, and the checksum of those two.
 const HEAD_BYTES: usize = 3 * size_of::<u32>();
 const SUMMED_BYTES: usize = 2 * size_of::<u32>();
 
 #[derive(Debug, Default)]
 pub struct Framing {
-    /// Of the frame that has begun: how long it is, and its checksum.
+    /// The length and checksum of the frame whose header has been read.
     begun: Option<(usize, u32)>,
 }
 
@@ -28,12 +29,12 @@ impl Encoder<Bytes> for Framing {
 
     fn encode(&mut self, frame: Bytes, wire: &mut BytesMut) -> io::Result<()> {
         if frame.len() > FRAME_BYTES_MAX {
-            let error = format!("a frame of {} bytes is longer than a peer takes", frame.len());
+            let error = format!("a frame of {} bytes exceeds the maximum frame size", frame.len());
             return Err(io::Error::new(io::ErrorKind::InvalidInput, error));
         }
         wire.reserve(HEAD_BYTES + frame.len());
         let head = wire.len();
-        wire.put_u32(u32::try_from(frame.len()).expect("it is bounded by FRAME_BYTES_MAX"));
+        wire.put_u32(u32::try_from(frame.len()).expect("the length is at most FRAME_BYTES_MAX"));
         wire.put_u32(crc32fast::hash(&frame));
         let sum = crc32fast::hash(&wire[head..]);
         wire.put_u32(sum);
@@ -55,7 +56,7 @@ impl Decoder for Framing {
                 }
                 let expected = crc32fast::hash(&wire[..SUMMED_BYTES]);
                 let (length, sum) = (wire.get_u32() as usize, wire.get_u32());
-                // A peer that sums up right and sends more than it may is none of ours either.
+                // An oversized frame is rejected even if the header's checksum is correct.
                 if wire.get_u32() != expected || length > FRAME_BYTES_MAX {
                     return Err(damaged());
                 }
@@ -78,7 +79,7 @@ impl Decoder for Framing {
 fn damaged() -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidData,
-        "a frame was damaged on its way, or comes from an earlier build: its checksum is wrong",
+        "a frame has a wrong checksum: it was damaged in transit, or comes from an older build",
     )
 }
 
@@ -105,7 +106,7 @@ mod tests {
         assert_eq!(next(), None);
     }
 
-    /// Whichever it is, also in the length: an error, and no waiting for more.
+    /// Flipping any bit, even one of the length, causes an error instead of a wait for more bytes.
     #[test]
     fn a_flipped_bit_is_an_error_at_once() {
         let good = on_the_wire(&[b"a frame of some length"]);
@@ -113,7 +114,7 @@ mod tests {
             let mut wire = good.clone();
             wire[bit / 8] ^= 1 << (bit % 8);
             let first = Framing::default().decode(&mut wire);
-            assert!(first.is_err(), "bit {bit} was taken: {first:?}");
+            assert!(first.is_err(), "flipping bit {bit} was not detected: {first:?}");
         }
     }
 

@@ -1,8 +1,9 @@
-//! The first frame of each side of a peer connection. Both ends check who the other is, so that a
-//! wiped disk, a swapped address or another cluster's node is refused wherever it is noticed first.
+//! The handshake that opens a peer connection: one frame from each side. Both ends check the other's identity, so that
+//! a wiped disk, a swapped address or a node of another cluster is refused by the first end that notices.
 //!
-//! From version 4 of the protocol on, the answer says what the dialler has confirmed, and the dialler sends one more frame
-//! that says the same of the other end (see [`super::confirmed`]). Nobody waits for an answer to that frame.
+//! From protocol version 4 on, the reply includes the progress that the dialler has confirmed. The dialler then sends
+//! one more frame with the progress that the other end has confirmed (see [`super::confirmed`]). That frame gets no
+//! reply.
 
 use std::io;
 use std::time::Duration;
@@ -21,7 +22,7 @@ use super::framing::Framing;
 use super::tls::check_node;
 use super::transport::{BoxLink, Opened, Proof};
 
-/// A peer that accepts and then says nothing is not waited for longer than this.
+/// How long each step of a handshake waits for a connected peer that sends nothing.
 pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub type Wire = Framed<BoxLink, Framing>;
@@ -35,7 +36,7 @@ pub struct Hello {
     pub from: u64,
     pub from_store: u128,
     pub to: u64,
-    /// The store that the dialler knows under `to`.
+    /// The store id that the dialler knows for node `to`.
     pub to_store: Option<u128>,
 }
 
@@ -50,12 +51,12 @@ pub enum Welcome {
     },
     Refused {
         reason: String,
-        /// The store that the refusing side knows under the dialler's id, if it is another one.
+        /// The store id that the refusing side knows for the dialler, if it differs from the one that the dialler sent.
         known_store: Option<u128>,
-        /// The dialler was removed from this cluster.
+        /// Whether the dialler was removed from this cluster.
         removed: bool,
     },
-    /// Accepted, from version 3 of the protocol on: with the run of the process that answers.
+    /// Accepted, in protocol version 3. Adds the run id of the answering process.
     Met {
         protocol: u32,
         id: u64,
@@ -64,7 +65,7 @@ pub enum Welcome {
         empty: bool,
         run: u128,
     },
-    /// Accepted, from version 4 on: also with what the dialler is known to have confirmed.
+    /// Accepted, from protocol version 4 on. Adds the progress that the dialler is known to have confirmed.
     MetWithProgress {
         protocol: u32,
         id: u64,
@@ -76,17 +77,17 @@ pub enum Welcome {
     },
 }
 
-/// Who answered.
+/// What the handshake revealed about the node that answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Greeted {
     pub id: u64,
     pub store_id: u128,
     pub cluster_id: Option<String>,
-    /// The store has neither log nor vote.
+    /// Whether the node's store has neither a log nor a vote.
     pub empty: bool,
-    /// The version of the protocol that both speak.
+    /// The negotiated protocol version.
     pub protocol: u32,
-    /// Which run of the process answered; none before version 3.
+    /// The run id of the answering process. `None` before protocol version 3.
     pub run: Option<u128>,
 }
 
@@ -94,7 +95,7 @@ pub struct Greeted {
 pub enum HandshakeError {
     #[error("{0}")]
     Io(io::Error),
-    /// TLS, or the certificate: in words for the operator.
+    /// A TLS or certificate error, explained for the operator.
     #[error("{0}")]
     Unproven(String),
     #[error("the connection ended during the handshake")]
@@ -103,11 +104,11 @@ pub enum HandshakeError {
     Silence,
     #[error("node {0} answered where node {1} was expected")]
     OtherNode(u64, u64),
-    #[error("the peer chose protocol version {0}, which this build does not speak")]
+    #[error("the peer chose protocol version {0}, which this build does not support")]
     Protocol(u32),
     #[error(transparent)]
     Stranger(#[from] Stranger),
-    /// The other end says that this node is not who it must be, or speaks no common version.
+    /// The connection was refused, for example because of a wrong identity or the lack of a common protocol version.
     #[error("refused by the peer: {reason}")]
     Refused {
         reason: String,
@@ -132,7 +133,7 @@ impl From<Refusal> for HandshakeError {
     }
 }
 
-/// The dialling side.
+/// Performs the dialling side of the handshake.
 pub async fn greet(
     opened: impl Into<Opened>,
     book: &PeerBook,
@@ -223,22 +224,22 @@ pub async fn greet(
         wire.send(encode(Kind::PEER_HELLO, &of_peer)).await?;
     }
     let checked = book.confirmations.check_progress(to, confirmed.unwrap_or_default());
-    // A refused node still needs a connection to say so.
+    // A refused node still needs a bootstrap connection to tell its peers that it is refused.
     if purpose != Purpose::Bootstrap {
         checked?;
     }
     Ok((wire, greeted))
 }
 
-/// What the accepting side found out about itself from a peer that knows better.
+/// Evidence that this node's disk was wiped or swapped: peer `told_by` knows this node with another store id, `known`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wiped {
     pub told_by: u64,
     pub known: u128,
 }
 
-/// The accepting side: who dialled and what for. `empty` says whether this node's own store is, `run` which run of
-/// the process this is. A refusal is sent to the dialler and returned as an error.
+/// Performs the accepting side of the handshake, and returns the dialler's `Hello`. `empty` is whether this node's
+/// store is empty, and `run` is the run id of this process. A refusal is sent to the dialler and returned as an error.
 pub async fn welcome(
     opened: impl Into<Opened>,
     book: &PeerBook,
@@ -248,7 +249,7 @@ pub async fn welcome(
     let Opened { link, proof } = opened.into();
     let mut wire = Framed::new(link, Framing::default());
     let hello: Hello = receive(&mut wire).await.map_err(|error| (error, None))?;
-    // Nothing that it says is believed, and it is told nothing but this.
+    // If the dialler cannot prove its node id, ignore the rest of its `Hello` and reveal nothing but the reason.
     if let Err(reason) = check_proof(&proof, hello.from) {
         let refusal = Welcome::Refused {
             reason: reason.clone(),
@@ -266,8 +267,8 @@ pub async fn welcome(
     if hello.to == book.id {
         book.adopt_cluster_id(hello.cluster_id.as_deref(), hello.to_store);
     }
-    // Told only by one that may be of this cluster, and believed only by a store that the log of this
-    // node does not know: a stranger with an old address must not end a healthy node.
+    // Believe that this disk was wiped only if the dialler may belong to this cluster, and this node's own log does not
+    // list its store id. A non-member that dials an old address must not shut down a healthy node.
     let meant = hello.to == book.id && book.may_be_peer(hello.from, hello.cluster_id.as_deref());
     let wiped = hello
         .to_store
@@ -305,7 +306,7 @@ pub async fn welcome(
             let known_store = book
                 .known_store(hello.from)
                 .filter(|known| meant && *known != hello.from_store);
-            // An empty node under a removed id knows no cluster, and would else wait for ever.
+            // An empty node that uses a removed id has no cluster id. It must be told too, or it would wait forever.
             let same_cluster = hello.cluster_id.is_none() || hello.cluster_id == book.cluster_id();
             Welcome::Refused {
                 reason,
@@ -340,15 +341,15 @@ pub async fn welcome(
     }
 }
 
-/// Whether the other end is the node that it says it is.
+/// Checks that the other end has proven to be node `from`, where proof is required.
 fn check_proof(proof: &Proof, from: u64) -> Result<(), String> {
     match proof {
         Proof::NotAsked => Ok(()),
         Proof::Certificate(certificate) => {
-            check_node(certificate, from).map_err(|why| format!("node {from} is not let in: {why}"))
+            check_node(certificate, from).map_err(|why| format!("node {from} is rejected: {why}"))
         }
         Proof::Missing => Err(format!(
-            "node {from} came without TLS, which this node demands (--peer-tls-cert there, or --tls-optional here)"
+            "node {from} connected without TLS, which is required: set --peer-tls-cert on it, or --tls-optional here"
         )),
     }
 }
@@ -361,7 +362,7 @@ async fn receive<T: Decode<()>>(wire: &mut Wire) -> Result<T, HandshakeError> {
     Ok(decode(Kind::PEER_HELLO, &bytes)?)
 }
 
-/// The protocol version to speak, or why not.
+/// Checks the dialler's `Hello`. Returns the protocol version to use, or the reason for refusing.
 fn check_hello(hello: &Hello, book: &PeerBook) -> Result<u32, String> {
     if hello.to != book.id {
         return Err(format!("this is node {}, not node {}", book.id, hello.to));
@@ -369,7 +370,7 @@ fn check_hello(hello: &Hello, book: &PeerBook) -> Result<u32, String> {
     let protocol = hello.protocol_max.min(PROTOCOL_MAX);
     if protocol < hello.protocol_min.max(PROTOCOL_MIN) {
         return Err(format!(
-            "no common protocol version: {}-{} here, {}-{} there",
+            "no common protocol version: the accepting node supports {}-{}, the dialling node {}-{}",
             PROTOCOL_MIN, PROTOCOL_MAX, hello.protocol_min, hello.protocol_max
         ));
     }
@@ -420,7 +421,7 @@ mod tests {
         assert!(welcomed.is_ok_and(|(_, hello)| hello.from == 1));
     }
 
-    /// It cannot read an answer that its build does not know.
+    /// An older build cannot decode the newer variants of `Welcome`.
     #[tokio::test]
     async fn a_dialler_of_an_earlier_build_gets_the_answer_of_its_version() {
         let (near, far) = duplex(1 << 10);
@@ -437,9 +438,9 @@ mod tests {
                 to: 2,
                 to_store: None,
             };
-            wire.send(encode(Kind::PEER_HELLO, &hello)).await.expect("it reads");
-            let bytes = wire.next().await.expect("it answers").expect("it is a frame");
-            decode::<Welcome>(Kind::PEER_HELLO, &bytes).expect("it is an answer")
+            wire.send(encode(Kind::PEER_HELLO, &hello)).await.expect("the peer reads");
+            let bytes = wire.next().await.expect("the peer replies").expect("the frame is valid");
+            decode::<Welcome>(Kind::PEER_HELLO, &bytes).expect("the reply is a Welcome")
         };
         let (answer, welcomed) = tokio::join!(earlier, welcome(Box::new(far) as BoxLink, &asked, true, 77));
         assert!(

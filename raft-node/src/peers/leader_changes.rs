@@ -1,23 +1,23 @@
-//! The committed entries on both sides of each recent change of the leader. They tell which leader wrote the entry at an
-//! index, also after the log was purged. A leader sends them before a snapshot, so that the receiver can check its own
-//! history ([ADR 23](../../../docs/adr/0023-nodes-that-went-back-in-time.md)).
+//! Remembers the committed entries on both sides of each recent leader change. They show which leader wrote the entry
+//! at an index, even after the log was purged. A leader sends them before a snapshot, so that the receiver can check
+//! its own history ([ADR 23](../../../docs/adr/0023-nodes-that-went-back-in-time.md)).
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use quorate_storage::log::LogId;
 
-/// Two for each change. The oldest ones are dropped.
+/// The maximum number of entries kept, two per leader change. Beyond it, the oldest are dropped.
 const ENTRIES_MAX: usize = 512;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LeaderChanges {
-    /// Held for a look-up, never across an await.
+    /// The lock is held only for a look-up, never across an await.
     entries: Arc<Mutex<BTreeSet<LogId>>>,
 }
 
 impl LeaderChanges {
-    /// Takes in committed entries that follow each other in the log.
+    /// Records the leader changes in a run of consecutive committed entries.
     pub(crate) fn observe(&self, committed: impl IntoIterator<Item = LogId>) {
         committed.into_iter().reduce(|before, entry| {
             if (before.term, before.leader) != (entry.term, entry.leader) {
@@ -35,7 +35,7 @@ impl LeaderChanges {
         }
     }
 
-    /// For a node that has installed a snapshot: its history is the sender's now.
+    /// Replaces all entries. Used after installing a snapshot, which gives this node the sender's history.
     pub(crate) fn replace(&self, new: Vec<LogId>) {
         self.lock().clear();
         self.extend(new);

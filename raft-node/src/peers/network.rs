@@ -1,4 +1,4 @@
-//! openraft's network, on top of the pool.
+//! Implements openraft's network traits on top of the connection pool.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -64,14 +64,15 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 pub struct PeerClient {
     pool: Arc<Pool>,
     target: u64,
-    /// Heartbeats come as streams of one append; they go over the control connection.
+    /// Whether this client sends heartbeats. openraft passes them as streams of one append; they use the control
+    /// connection.
     heartbeats: bool,
-    /// For streams of appends, of which there is one at a time.
+    /// The connection for streams of appends, which carries one stream at a time.
     link: Option<AppendLink>,
 }
 
 impl PeerClient {
-    /// Calls on the control connection, which data cannot block.
+    /// Makes a call on the control connection, where it cannot be delayed by bulk data.
     async fn control(
         &self,
         request: Request,
@@ -94,13 +95,14 @@ impl PeerClient {
         }
     }
 
-    /// Whether the peer knows what a failover is. It is asked by a handshake, which the vote needs anyway.
+    /// Returns whether the peer's protocol version supports failover. This connects if necessary, which the vote
+    /// request needs anyway.
     async fn knows_failover(&self, within: Duration) -> Result<bool, RPCError<TypeConfig>> {
         let connection = self.pool.connection(self.target, Purpose::Control, within).await;
         Ok(connection.map_err(unreachable)?.greeted.protocol >= PROTOCOL_FAILOVER)
     }
 
-    /// The connection for appends, dialled if there is none.
+    /// Returns the connection for appends, dialling it if none is open.
     async fn reach(&mut self) -> Result<&mut AppendLink, RPCError<TypeConfig>> {
         let at_hand = self.link.take_if(|link| link.is_open());
         let link = match at_hand {
@@ -110,7 +112,7 @@ impl PeerClient {
         Ok(self.link.insert(link))
     }
 
-    /// What openraft is told of a stream that has broken; nothing if it has lost nothing by it.
+    /// Handles a broken stream. Returns the error to report to openraft, or `None` if no append was lost.
     fn give_up(&mut self, broken: Broken) -> Option<RPCError<TypeConfig>> {
         match broken {
             Broken::Connection(reason) => {
@@ -121,7 +123,7 @@ impl PeerClient {
                 self.link = None;
                 None
             }
-            // What it answers yet belongs to a stream that is over.
+            // Keep the connection: late replies belong to the ended stream and will be ignored.
             Broken::Stalled => Some(
                 Timeout {
                     action: RPCTypes::AppendEntries,
@@ -134,7 +136,7 @@ impl PeerClient {
         }
     }
 
-    /// The peer has synced its vote for this node in this term, and this entry if there is one.
+    /// Records that the peer has synced its vote for this node in `term`, and `entry` if there is one.
     fn confirmed(&self, term: u64, entry: Option<LogId>) {
         let leader = self.pool.book.id;
         self.pool.book.confirm(self.target, Progress { term, leader, entry });
@@ -173,7 +175,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
             append: Append::from_raft(&rpc),
             confirmed: self.pool.leads_with_majority(),
         };
-        // Ends before openraft drops it, so that a silent connection is noticed (see `Pool::call`).
+        // Time out before openraft cancels the call, so that a silent connection is noticed (see `Pool::call`).
         let within = option.hard_ttl() * 9 / 10;
         let sent = Sent {
             term: rpc.vote.leader_id.term,
@@ -193,7 +195,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         }
     }
 
-    /// Many appends in flight (see [`super::append_stream`]).
+    /// Pipelines appends, so that many are in flight at once (see [`super::append_stream`]).
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
@@ -229,7 +231,8 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         rpc: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        // openraft marks it as if the leader had handed over; but the leader never gave its leave.
+        // openraft flags a failover's vote request as a leadership transfer, although the leader never agreed to one.
+        // So the flag is cleared before sending.
         let failover = rpc.leadership_transfer && self.pool.is_failover(rpc.vote.leader_id.term);
         let request = match failover {
             false => Request::Vote(VoteAsk::from_raft(&rpc)),
@@ -268,10 +271,10 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         match sent {
             Ok(vote) => Ok(SnapshotResponse::new(to_raft_vote(vote))),
             Err(SendError::Unreachable(reason)) => Err(StreamingError::Unreachable(Unreachable::from_string(reason))),
-            // openraft waits before the next try only for what is unreachable; a receiver that fails at
-            // once (a full disk) must not be sent gigabytes in a loop.
+            // Report it as unreachable, because only then does openraft back off before it retries. A receiver that
+            // fails at once (a full disk) must not be sent gigabytes in a loop.
             Err(SendError::Failed(reason)) => {
-                tracing::warn!(peer = self.target, %reason, "a snapshot was not taken");
+                tracing::warn!(peer = self.target, %reason, "failed to send a snapshot");
                 Err(StreamingError::Unreachable(Unreachable::from_string(reason)))
             }
         }
@@ -293,10 +296,10 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
     }
 }
 
-/// A stream of appends under way.
+/// The replies to a running stream of appends.
 struct Answers<'s, S> {
     client: &'s mut PeerClient,
-    /// Until its first request has come.
+    /// openraft's requests. They move into `exchange` when the first one arrives.
     input: Option<S>,
     exchange: Option<Exchange<S>>,
 }
@@ -304,8 +307,8 @@ struct Answers<'s, S> {
 impl<S: Stream<Item = AppendRequest> + Unpin> Answers<'_, S> {
     async fn next(&mut self) -> Option<Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>> {
         if self.exchange.is_none() {
-            // Before the first append openraft waits out its back-off, if the peer was lost a
-            // moment ago: dialling before that would make a dead peer a busy loop.
+            // Wait for the first append before dialling. If the peer was just lost, openraft delays that append by its
+            // backoff. Dialling earlier would retry a dead peer in a busy loop.
             let mut input = self.input.take()?;
             let first = input.next().await?;
             let metrics = self.client.pool.metrics.in_flight_to(self.client.target);

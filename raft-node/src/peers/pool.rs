@@ -20,35 +20,36 @@ use super::snapshot::Transfers;
 use super::transport::SharedTransport;
 use crate::metrics::PeerMetrics;
 
-/// A peer that refused a connection a moment ago is not dialled again before this: a dead node on
-/// this host refuses at once, and each write, read and heartbeat would dial it.
+/// The minimum time between a failed dial and the next one. A dead node on the same host refuses at once, so without
+/// this delay every write, read and heartbeat would dial it.
 const REDIAL_AFTER: Duration = Duration::from_millis(20);
-/// A machine that is gone does not answer at all; nobody waits longer for it, nor for what a peer says at once.
+/// The time-out for connecting, needed because a machine that is gone never answers. It also suits requests that a peer
+/// answers immediately.
 pub const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
 
-/// A peer that has been asked and has said nothing for so long is dialled anew: after a partition
-/// that dropped packets, TCP would wait for its next retransmission, which may be seconds away.
+/// How long a peer may be silent, despite requests, before its connections are closed and dialled again. After a
+/// partition that dropped packets, TCP would wait for its next retransmission, which may be seconds away.
 pub(crate) const SILENCE_MAX: Duration = Duration::from_millis(1500);
 
-/// What the pool asks of the node's core, and tells it.
+/// Callbacks from the pool to the node's core.
 pub struct Hooks {
-    /// Whether this node leads and a majority has lately answered it.
+    /// Returns whether this node leads and a majority has recently answered it.
     pub leads_with_majority: Box<dyn Fn() -> bool + Send + Sync>,
-    /// A peer of this cluster says that this node was removed from it.
+    /// Called with the id of a peer that reports that this node was removed from the cluster.
     pub removed: Box<dyn Fn(u64) + Send + Sync>,
-    /// Whether this node campaigns in this term because the leader's process is gone.
+    /// Returns whether this node campaigns in the given term because the leader's process is gone.
     pub is_failover: Box<dyn Fn(u64) -> bool + Send + Sync>,
 }
 
-/// What dialling a peer anew says about its process.
+/// What a new connection attempt reveals about a peer's process.
 pub enum Probe {
-    /// It answered, and this is the connection.
+    /// The peer answered, on this connection.
     Met(Box<Connection>),
-    /// Nobody listens where it is to be found: its machine says so.
+    /// The connection was refused at every address of the peer, so no process listens there.
     Refused,
-    /// At one of its addresses at least, no connection came about in time: more time may help.
+    /// Connecting timed out for at least one address. A longer time-out may help.
     Silent,
-    /// Nothing can be said: a connection that ended, which a bad link may end as well, or on which the handshake failed.
+    /// No conclusion is possible: the handshake failed, or the connection closed, which a bad link can also cause.
     Unclear,
 }
 
@@ -65,12 +66,12 @@ pub struct Pool {
     pub metrics: PeerMetrics,
     pub transfers: Arc<Transfers>,
     pub followed: Followed,
-    /// Cancelled when this node has asked all members for a report once. It takes no part in an election before that,
-    /// because any member may know that it has gone back in time.
+    /// Cancelled once this node has asked all members for a report. The node takes no part in an election before that,
+    /// because any member may know that this node's data has gone back in time.
     pub(crate) first_reports: CancellationToken,
     /// Set once, at the start.
     hooks: OnceLock<Hooks>,
-    /// At most one slot for each peer and purpose. Held for a look-up only, never across an await.
+    /// At most one slot per peer and purpose. The lock is held only for a look-up, never across an await.
     slots: Mutex<BTreeMap<(u64, Purpose), Slot>>,
 }
 
@@ -79,17 +80,17 @@ type Dialled = Result<Arc<Connection>, String>;
 #[derive(Debug, Default)]
 struct Slot {
     connection: Option<Arc<Connection>>,
-    /// One dial serves all who wait for it, and goes on when one of them gives up: a heartbeat's
-    /// patience is shorter than a handshake with a busy machine may take.
+    /// The dial in progress. All waiting callers share it, and it continues if one of them gives up, because a
+    /// heartbeat's time-out can be shorter than a handshake with a busy machine.
     dialling: Option<watch::Receiver<Option<Dialled>>>,
     failed: Option<(Instant, String)>,
-    /// Ends the connection for appends, which is its stream's own.
+    /// Closes the connection for appends, which is owned by its stream and not by the pool.
     hang_up: Option<CancellationToken>,
-    /// For the next stream of appends.
+    /// A connection opened in advance for the next stream of appends.
     spare: Option<Spare>,
 }
 
-/// A connection for appends that nothing was said on, and what ends it.
+/// An unused connection for appends, and the token that closes it.
 struct Spare(AppendLink, CancellationToken);
 
 impl Spare {
@@ -110,13 +111,13 @@ impl std::fmt::Debug for Spare {
 }
 
 impl Slot {
-    /// The last attempt failed a moment ago.
+    /// Returns an error if the last dial failed less than `REDIAL_AFTER` ago.
     fn backing_off(&self) -> Option<DialError> {
         let (at, error) = self.failed.as_ref()?;
         (at.elapsed() < REDIAL_AFTER).then(|| DialError::BackingOff(error.clone()))
     }
 
-    /// Keeps in mind how dialling ended.
+    /// Records the result of a dial, and logs when the peer becomes unreachable or reachable again.
     fn dialled<T>(&mut self, to: u64, purpose: Purpose, dialled: &Result<T, DialError>) {
         match dialled {
             Ok(_) => {
@@ -125,7 +126,7 @@ impl Slot {
                 }
             }
             Err(error) => {
-                // Once for each time that the peer goes away, not once for each attempt.
+                // Warn once per outage, not once per attempt.
                 if self.failed.is_none() {
                     tracing::warn!(peer = to, ?purpose, %error, "failed to reach the peer");
                 }
@@ -149,10 +150,10 @@ impl Pool {
         })
     }
 
-    /// Set when the node's core exists, which needs the pool before.
+    /// Sets the hooks. They cannot be passed to `new`, because the node's core is built after the pool.
     pub fn set_hooks(&self, hooks: Hooks) {
         let was_set = self.hooks.set(hooks).is_err();
-        assert!(!was_set, "a pool belongs to one node");
+        assert!(!was_set, "set_hooks may be called only once");
     }
 
     pub fn leads_with_majority(&self) -> bool {
@@ -163,7 +164,7 @@ impl Pool {
         self.hooks.get().is_some_and(|hooks| (hooks.is_failover)(term))
     }
 
-    /// Waits until this node may ask for a vote or give one. An error: it never may again.
+    /// Waits until this node may request or grant votes. An error means that it is refused and must never vote again.
     pub(crate) async fn may_vote(&self) -> Result<(), Refusal> {
         if self.book.has_members() {
             self.first_reports.cancelled().await;
@@ -171,8 +172,8 @@ impl Pool {
         self.book.confirmations.check()
     }
 
-    /// Dials a peer anew, whatever connections there are, to see whether its process lives. `within` is for the connection
-    /// to each of its addresses; the handshake has a bound of its own.
+    /// Opens a new connection to a peer, ignoring existing ones, to check whether its process is alive. `within` limits
+    /// the time to connect to each address; the handshake has its own time-out.
     pub async fn probe(&self, to: u64, within: Duration) -> Probe {
         let addrs = self.book.peer_addrs(to);
         let mut probe = match addrs.is_empty() {
@@ -184,7 +185,7 @@ impl Pool {
                 Ok(connection) => return Probe::Met(Box::new(connection)),
                 Err(DialError::Connect { error, .. }) if error.kind() == ErrorKind::ConnectionRefused => {}
                 Err(error) => {
-                    tracing::debug!(peer = to, %error, "a probe said nothing");
+                    tracing::debug!(peer = to, %error, "a probe was inconclusive");
                     probe = match (error, probe) {
                         (DialError::Timeout { .. }, _) | (_, Probe::Silent) => Probe::Silent,
                         _ => Probe::Unclear,
@@ -195,7 +196,7 @@ impl Pool {
         probe
     }
 
-    /// Peers whom this node failed to reach the last time it tried, each with the reason.
+    /// Returns the peers whose control connection could not be opened at the last attempt, each with the reason.
     pub fn unreached(&self) -> Vec<(u64, String)> {
         let slots = self.slots();
         let control = slots.iter().filter(|((_, purpose), _)| *purpose == Purpose::Control);
@@ -204,7 +205,7 @@ impl Pool {
             .collect()
     }
 
-    /// Whether a call, or a stream of appends, would find a connection.
+    /// Returns whether a call, or a new stream of appends, would find an open connection.
     pub fn is_connected(&self, to: u64, purpose: Purpose) -> bool {
         let mut slots = self.slots();
         let Some(slot) = slots.get_mut(&(to, purpose)) else {
@@ -215,8 +216,8 @@ impl Pool {
             || slot.spare.as_mut().is_some_and(|Spare(link, _)| link.is_open())
     }
 
-    /// Opens the connections that this node would need if the leader died now: to ask and to vote, to forward writes, and
-    /// to lead. Whoever cannot be reached is left out.
+    /// Opens the connections to a peer that this node would need if the leader died now: for checks and votes, for
+    /// forwarding writes, and for appends. Gives up if the peer is unreachable.
     pub async fn prepare(self: &Arc<Self>, to: u64) {
         for purpose in [Purpose::Control, Purpose::Forward] {
             if self.connection(to, purpose, DIAL_TIMEOUT).await.is_err() {
@@ -231,7 +232,7 @@ impl Pool {
         }
     }
 
-    /// Ends the connections that are kept ready for nodes that are no members any more.
+    /// Closes the spare connections to nodes that are not members.
     pub fn keep_ready_only(&self, is_member: impl Fn(u64) -> bool) {
         for ((to, _), slot) in self.slots().iter_mut() {
             if !is_member(*to) {
@@ -240,7 +241,7 @@ impl Pool {
         }
     }
 
-    /// The connection to a peer, dialled if there is none.
+    /// Returns the connection to a peer, dialling it if none is open.
     pub async fn connection(
         self: &Arc<Self>,
         to: u64,
@@ -273,8 +274,8 @@ impl Pool {
         };
         let waited = tokio::time::timeout(within, dialled.wait_for(Option::is_some)).await;
         match waited {
-            Ok(Ok(dialled)) => dialled.clone().expect("waited for it").map_err(DialError::Failed),
-            Ok(Err(_)) => Err(DialError::Failed("the dial was given up".to_owned())),
+            Ok(Ok(dialled)) => dialled.clone().expect("wait_for has seen a result").map_err(DialError::Failed),
+            Ok(Err(_)) => Err(DialError::Failed("the attempt to connect was cancelled".to_owned())),
             Err(_) => Err(DialError::Timeout {
                 addr: format!("node {to}"),
                 ms: within.as_millis(),
@@ -282,8 +283,8 @@ impl Pool {
         }
     }
 
-    /// A connection for appends: the caller's own, because it reads and writes it himself. Waits for as long as dialling
-    /// may take: to give it up sooner and to begin anew would never reach a peer that is busy.
+    /// Returns a connection for appends. The caller owns it, because the caller reads and writes it directly. Waits for
+    /// the full dial time-out: giving up sooner and starting over would never reach a busy peer.
     pub async fn dial_for_appends(&self, to: u64) -> Result<AppendLink, DialError> {
         let purpose = Purpose::Append;
         let ready = {
@@ -309,7 +310,7 @@ impl Pool {
         Ok(link)
     }
 
-    /// Dials once and leaves the result in the slot.
+    /// Dials once and stores the result in the slot.
     async fn dial(&self, to: u64, purpose: Purpose) -> Dialled {
         let dialled = self.reach(to, purpose).await;
         let mut slots = self.slots();
@@ -342,7 +343,7 @@ impl Pool {
         reached
     }
 
-    /// Ends all connections to a peer, to dial it anew.
+    /// Closes all connections to a peer, so that the next use dials it again.
     fn hang_up(&self, to: u64) {
         for (_, slot) in self.slots().iter_mut().filter(|((peer, _), _)| *peer == to) {
             if let Some(connection) = &slot.connection {
@@ -359,7 +360,7 @@ impl Pool {
         self.slots.lock().expect("no panic while the lock is held")
     }
 
-    /// One request and its reply, over the peer's connection for this purpose.
+    /// Sends a request over the peer's connection for this purpose, and waits for the reply.
     pub async fn call(
         self: &Arc<Self>,
         to: u64,

@@ -1,4 +1,4 @@
-//! Says why peers are refused, and does not say the same at each of their tries: they try many times a second.
+//! Logs why peers are refused. Repeated messages are suppressed, because peers retry many times a second.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -7,17 +7,18 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const SAY_AGAIN: Duration = Duration::from_secs(10);
-/// Reasons that are remembered. With more of them all are forgotten, and said again.
+/// The maximum number of remembered messages. Beyond it, all are forgotten and will be logged again.
 const REMEMBERED_MAX: usize = 64;
 
 #[derive(Debug, Default)]
 pub struct Refusals {
-    /// When each was said. Held for a look-up, never across an await.
+    /// When each pair of peer and reason was last logged. The lock is held only for a look-up, never across an await.
     said: Mutex<BTreeMap<(String, String), Instant>>,
 }
 
 impl Refusals {
-    /// `peer`: where it is. `what` is the same for all of a kind.
+    /// Logs a warning, unless the same peer and reason were logged recently. `peer` is an address, and `what` is the
+    /// log message.
     pub fn say(&self, peer: &str, reason: &str, what: &'static str) {
         if self.is_new(peer, reason) {
             tracing::warn!(peer, reason, "{what}");

@@ -1,5 +1,5 @@
-//! Addresses of peers that are given by name. A dial uses the last addresses that the name had, and the name is looked up
-//! again in the background. So a name server that is slow or down delays only the first dial of a name.
+//! Resolves the host names of peers. A dial uses the name's last known addresses, while the name is looked up again in
+//! the background. So a name server that is slow or down delays only the first dial of a name.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,9 +11,10 @@ use tokio::sync::watch;
 
 /// A name is looked up at most this often, however often it is dialled.
 const LOOK_UP_EVERY: Duration = Duration::from_secs(1);
-/// How often the name of a member is looked up while nobody dials it.
+/// How often a member's name is looked up while it is not being dialled.
 const REFRESH_EVERY: Duration = Duration::from_secs(10);
-/// Far more than a cluster has members. When it is full, the name with the oldest look-up is forgotten.
+/// The maximum number of cached names, far more than a cluster has members. Beyond it, the name with the oldest look-up
+/// is evicted.
 const NAMES_MAX: usize = 64;
 
 type LookUp = dyn Fn(&str) -> io::Result<Vec<SocketAddr>> + Send + Sync;
@@ -24,19 +25,19 @@ pub(crate) static SYSTEM: LazyLock<Resolver> =
 
 pub(crate) struct Resolver {
     look_up: Arc<LookUp>,
-    /// By `host:port`. Held for a look-up in the map, never across an await.
+    /// The cached names, by `host:port`. The lock is held only to access the map, never across an await.
     names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
 }
 
 #[derive(Debug, Default)]
 struct Name {
-    /// Of the last look-up that succeeded.
+    /// The result of the last successful look-up.
     addresses: Vec<SocketAddr>,
-    /// Of the last look-up, if it failed.
+    /// The error of the last look-up, if it failed.
     error: Option<String>,
     /// When the last look-up ended.
     looked_up: Option<Instant>,
-    /// A thread waits for the name server. There is at most one for each name.
+    /// Whether a thread is waiting for the name server. There is at most one such thread per name.
     pending: bool,
 }
 
@@ -48,7 +49,8 @@ impl Resolver {
         }
     }
 
-    /// The addresses of `host:port`. It waits only if the name never had any; the look-up goes on if the caller gives up.
+    /// Returns the addresses of `host:port`. Waits only if none are known yet. The look-up continues if the caller
+    /// gives up.
     pub(crate) async fn resolve(&self, name: &str) -> io::Result<Vec<SocketAddr>> {
         if let Ok(address) = name.parse() {
             return Ok(vec![address]);
@@ -64,7 +66,7 @@ impl Resolver {
         }
     }
 
-    /// Starts a look-up of a name that is due, without waiting for it.
+    /// Starts a background look-up of a cached name, if its last one is older than `REFRESH_EVERY`.
     pub(crate) fn keep_fresh(&self, name: &str) {
         let entry = self.names().get(name).cloned();
         if let Some(entry) = entry {
@@ -72,7 +74,7 @@ impl Resolver {
         }
     }
 
-    /// The last good addresses of each name.
+    /// Returns the last good addresses of each name.
     pub(crate) fn known(&self) -> BTreeMap<String, Vec<SocketAddr>> {
         let names = self.names();
         let known = names
@@ -81,12 +83,12 @@ impl Resolver {
         known.filter(|(_, addresses)| !addresses.is_empty()).collect()
     }
 
-    /// Takes the addresses that an earlier run of the node knew.
+    /// Restores the addresses that an earlier run of the node knew.
     pub(crate) fn restore(&self, name: &str, addresses: Vec<SocketAddr>) {
         self.entry(name).send_modify(|known| known.addresses = addresses);
     }
 
-    /// Why the last look-up of this name failed, if it did.
+    /// Returns why the last look-up of this name failed, if it did.
     pub(crate) fn error(&self, name: &str) -> Option<String> {
         self.names().get(name)?.borrow().error.clone()
     }
@@ -112,7 +114,7 @@ impl Resolver {
             return;
         }
         let (look_up, asked, answered) = (self.look_up.clone(), name.to_owned(), entry.clone());
-        // Not one of the runtime's threads: the process waits for those when it ends.
+        // Use a separate thread, because the process waits for the runtime's threads when it exits.
         let thread = std::thread::Builder::new().name("resolver".to_owned());
         if let Err(error) = thread.spawn(move || finish(&asked, &answered, look_up(&asked))) {
             finish(name, entry, Err(error));
@@ -149,7 +151,7 @@ mod tests {
 
     const NAME: &str = "peer.test:7200";
 
-    /// A resolver whose name server answers only what the test sends.
+    /// Builds a resolver whose look-ups block until the test sends their result.
     fn resolver() -> (Resolver, mpsc::Sender<io::Result<Vec<SocketAddr>>>) {
         let (answers, asked) = mpsc::channel();
         let asked = Mutex::new(asked);

@@ -1,4 +1,4 @@
-//! The accepting side: checks who dialled, then serves frames.
+//! The accepting side of peer connections: checks the dialler's identity, then serves its requests.
 
 use std::future::Future;
 use std::io;
@@ -28,18 +28,18 @@ use crate::failover::Cause;
 use crate::node::NodeCore;
 use crate::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
-/// Peer connections at once: seven purposes for each of some ten nodes, one of each that watches whether the leader
-/// lives, with room for those that are being replaced. Beyond it new ones are closed at once.
+/// The maximum number of open peer connections. Beyond it, new ones are closed at once. It allows for about ten nodes,
+/// each with seven purposes and one connection that watches the leader, plus connections that are being replaced.
 const CONNECTIONS_MAX: usize = 256;
-/// Requests of one connection in progress. Beyond it the connection is not read on: the peer waits.
+/// The maximum number of requests in progress on one connection. Beyond it, reading pauses and the peer waits.
 const REQUESTS_MAX: usize = 4096;
-/// Replies waiting for the socket. Beyond it the handlers wait.
+/// The maximum number of replies that wait for the socket. Beyond it, the handlers wait.
 const REPLY_QUEUE_FRAMES: usize = 256;
-/// The longest that a change of the cluster is waited for, as in the contract of the API.
+/// The maximum time that an administrative request waits, as in the API's contract.
 const ADMIN_MS_MAX: u64 = 60_000;
 
-/// Accepts until the token is cancelled. `wiped` is called when a peer knows this node with another
-/// store than the one in its data directory.
+/// Accepts connections until `shutdown` is cancelled. Calls `wiped` if a peer knows this node with a store id other
+/// than the one in its data directory.
 pub async fn serve<S: StateStore>(
     mut listener: BoxListener,
     core: Arc<NodeCore<S>>,
@@ -56,7 +56,7 @@ pub async fn serve<S: StateStore>(
         let (link, from) = match accepted {
             Ok(accepted) => accepted,
             Err(error) => {
-                // Out of descriptors, most likely: the connections at hand go on, new ones wait.
+                // Most likely the process is out of file descriptors. Open connections continue, and new ones wait.
                 tracing::warn!(%error, "failed to accept a peer");
                 tokio::time::sleep(std::time::Duration::from_millis(100)).await;
                 continue;
@@ -110,7 +110,7 @@ async fn serve_connection<S: StateStore>(
     };
     tracing::debug!(peer = hello.from, purpose = ?hello.purpose, "a peer connected");
     let unwelcome = no_longer_welcome(&core.book, &hello);
-    // What was received and is not in the log yet keeps the peer linked.
+    // The peer counts as connected until everything received from it is in the log.
     let _linked = core.failover.inbound.enter(hello.from);
     let peer = hello.from;
     match hello.purpose {
@@ -129,12 +129,12 @@ async fn serve_connection<S: StateStore>(
 async fn while_welcome(peer: u64, served: impl Future<Output = ()>, unwelcome: impl Future<Output = Stranger>) {
     tokio::select! {
         () = served => {}
-        reason = unwelcome => tracing::info!(peer, %reason, "a peer's connection was ended"),
+        reason = unwelcome => tracing::info!(peer, %reason, "disconnected a peer that is not allowed any more"),
     }
 }
 
-/// Ends when the one at the other end may not be a peer any more: a membership that was not known when
-/// it was let in, or one that it has left.
+/// Waits until the connected node fails the identity check. That happens if this node learns a membership that excludes
+/// it, or if it leaves the membership.
 async fn no_longer_welcome(book: &PeerBook, hello: &Hello) -> Stranger {
     let mut news = book.news();
     loop {
@@ -148,7 +148,7 @@ async fn no_longer_welcome(book: &PeerBook, hello: &Hello) -> Stranger {
     }
 }
 
-/// Takes frames for the socket from a bounded queue. Ends with the connection.
+/// Spawns a task that writes frames from a bounded queue to the socket. The task ends with the connection.
 fn spawn_writer(mut sink: futures::stream::SplitSink<Wire, Bytes>) -> mpsc::Sender<Bytes> {
     let (tx, mut rx) = mpsc::channel::<Bytes>(REPLY_QUEUE_FRAMES);
     tokio::spawn(async move {
@@ -169,7 +169,7 @@ fn spawn_writer(mut sink: futures::stream::SplitSink<Wire, Bytes>) -> mpsc::Send
     tx
 }
 
-/// None at the end of the connection, or of what can be read from it.
+/// Reads the next request. Returns `None` if the connection has closed or its data cannot be decoded.
 pub(super) async fn next_request(
     stream: &mut (impl Stream<Item = io::Result<BytesMut>> + Unpin),
 ) -> Option<Frame<Request>> {
@@ -177,7 +177,7 @@ pub(super) async fn next_request(
         Ok(frame) => Some(frame),
         Err(error) => {
             if error.kind() == std::io::ErrorKind::InvalidData {
-                tracing::warn!(%error, "a peer sent what cannot be read; its connection ends");
+                tracing::warn!(%error, "a peer sent invalid data; closing its connection");
             } else {
                 tracing::debug!(%error, "a peer's connection ended");
             }
@@ -186,7 +186,7 @@ pub(super) async fn next_request(
     }
 }
 
-/// Requests side by side, each answered when it is done.
+/// Serves requests concurrently, and sends each reply as soon as it is ready.
 async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
     let (sink, mut stream) = wire.split();
     let replies = spawn_writer(sink);
@@ -198,14 +198,15 @@ async fn serve_requests<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
         let (core, replies) = (core.clone(), replies.clone());
         tokio::spawn(async move {
             let body = answer(&core, frame.body).await;
-            // A peer that has gone needs no reply.
+            // Sending fails only if the peer has disconnected.
             let _ = replies.send(encode_frame(&Frame { id: frame.id, body })).await;
             drop(permit);
         });
     }
 }
 
-/// An error if this node is refused, be it by what the request shows of the leader's log.
+/// Returns an error if this node is refused. The request itself causes a refusal if it shows that the leader's log
+/// lacks an entry committed here. Vote requests also wait until this node may vote.
 async fn admit(pool: &Pool, request: &Request) -> Result<(), Refusal> {
     let confirmations = &pool.book.confirmations;
     match request {
@@ -247,7 +248,7 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
         Request::FailoverVote(ask) => {
             let vote = match core.has_lost_leader().await {
                 true => ask.into_raft_past_lease(),
-                // Then it is an election like any other: the lease decides.
+                // This node has not lost the leader, so treat it as an ordinary election, in which the lease counts.
                 false => ask.into_raft(),
             };
             match core.raft.vote(vote).await {
@@ -273,7 +274,7 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
         Request::Forward { command, timeout_ms } => {
             let outcome = core.propose_forwarded(command.0, timeout_ms).await;
             Reply::Forward(outcome.map(|mut outcome| {
-                // The asking node has its own watchers and its own apply.
+                // Omit the events: the forwarding node applies the entry itself and notifies its own watchers.
                 outcome.events.clear();
                 Blob(outcome.encode(core.applied.borrow().version).into())
             }))
@@ -285,7 +286,7 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
             Reply::Noted
         }
         Request::File(request) => Reply::File(match core.own_files() {
-            // Boxed, or the task of every forwarded write would be as large.
+            // Boxed, because this large future would otherwise enlarge the task of every forwarded write.
             Some(files) => Box::pin(files.answer(request)).await,
             None => FileReply::NotYet,
         }),
@@ -306,11 +307,11 @@ async fn answer<S: StateStore>(core: &NodeCore<S>, request: Request) -> Reply {
         | Request::LeaderChanges { .. }
         | Request::SnapshotBegin { .. }
         | Request::SnapshotChunk(_)
-        | Request::SnapshotEnd => Reply::Stopped("this has a connection of its own".to_owned()),
+        | Request::SnapshotEnd => Reply::Stopped("this request needs an append or snapshot connection".to_owned()),
     }
 }
 
-/// Snapshots, one piece after the other.
+/// Receives snapshots, handling one request at a time.
 async fn serve_snapshots<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
     let (sink, mut stream) = wire.split();
     let replies = spawn_writer(sink);
@@ -334,25 +335,25 @@ async fn serve_snapshots<S: StateStore>(wire: Wire, core: Arc<NodeCore<S>>) {
                 Reply::SnapshotTaken(receiver.begin(vote, last_log_id, &membership.0, manifest).await)
             }
             Request::SnapshotBegin { manifest, .. } => Reply::SnapshotTaken(Err(format!(
-                "there is no room on the disk for {} bytes",
+                "not enough disk space for a snapshot of {} bytes",
                 manifest.total_bytes()
             ))),
             Request::SnapshotChunk(chunk) => Reply::SnapshotTaken(receiver.chunk(chunk).await),
             Request::SnapshotEnd => {
                 let own_vote = receiver.end(&core.raft).await;
-                // With another vote, the node has ignored the snapshot of a deposed leader.
+                // If the votes differ, the sender is a deposed leader and this node has ignored its snapshot.
                 if let Some((_, entries)) = senders_history.take().filter(|(vote, _)| own_vote == Ok(*vote)) {
                     core.book.confirmations.leader_changes.replace(entries);
                 }
                 Reply::SnapshotInstalled(own_vote)
             }
             _ => {
-                tracing::warn!("a peer sent something else than snapshots on their connection; it ends");
+                tracing::warn!("a peer sent an unexpected request on a snapshot connection; closing it");
                 return;
             }
         };
         if let Reply::SnapshotTaken(Err(reason)) | Reply::SnapshotInstalled(Err(reason)) = &body {
-            tracing::warn!(%reason, "a snapshot was not taken");
+            tracing::warn!(%reason, "failed to receive a snapshot");
         }
         if replies.send(encode_frame(&Frame { id: frame.id, body })).await.is_err() {
             return;

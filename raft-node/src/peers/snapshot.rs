@@ -1,9 +1,9 @@
-//! Whole states on their way to another node: the checkpoint's files, in chunks that are checked on
-//! arrival, one at a time, over a connection of their own.
+//! Sends and receives snapshots. A checkpoint's files are sent one chunk at a time over a dedicated connection, and
+//! each chunk is checked on arrival.
 //!
-//! Nothing is resumed: when either end dies or the connection breaks, the receiver drops what it has and
-//! the sender begins anew, with the newest snapshot there is by then. Until the last chunk has come and
-//! everything is on disk, the receiver's state and log are what they were.
+//! A transfer is never resumed. If either end dies or the connection breaks, the receiver discards the partial
+//! snapshot, and the sender starts over with its newest one. The receiver's state and log stay unchanged until the last
+//! chunk has arrived and everything is on disk.
 
 use std::io;
 use std::path::PathBuf;
@@ -25,13 +25,13 @@ use crate::state_machine::Raft;
 use crate::tasks::run_blocking;
 use crate::types::{to_raft_log_id, to_raft_vote, to_stored_log_id, to_stored_vote};
 
-/// For one chunk to be written on the other side, or for the files to be made ready here.
+/// The time-out for connecting, and for each request of a transfer except the last one.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(30);
-/// For the files to be synced, opened and put in the place of the state.
+/// The time-out for the receiver to sync and open the files, and to replace its state with them.
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// What a node has sent and received, for its metrics, and so that the log which a receiver will need
-/// next is not purged meanwhile.
+/// Counters of snapshot transfers. They feed the metrics, and keep compaction from purging the entries that a receiver
+/// will need next.
 #[derive(Debug, Default)]
 pub struct Transfers {
     sending: AtomicU64,
@@ -55,9 +55,9 @@ impl Drop for Sending<'_> {
 
 /// Why a snapshot did not arrive.
 pub enum SendError {
-    /// The peer could not be reached, or went away.
+    /// The peer could not be reached, or disconnected.
     Unreachable(String),
-    /// It refused a chunk or could not install it: worth another try from the beginning.
+    /// The snapshot could not be read, stored or installed. The transfer can be retried from the beginning.
     Failed(String),
 }
 
@@ -73,7 +73,7 @@ pub async fn send(pool: &Arc<Pool>, to: u64, vote: Vote, snapshot: Snapshot) -> 
     transfers.sending.fetch_add(1, Ordering::Relaxed);
     let _sending = Sending(transfers);
     let Snapshot { meta, snapshot: files } = snapshot;
-    let files = files.ok_or_else(|| SendError::Failed("this node could not write one".to_owned()))?;
+    let files = files.ok_or_else(|| SendError::Failed("this node could not write a snapshot".to_owned()))?;
     let mut reader = reading(move || SnapshotReader::open(files)).await?;
     let record = MembershipRecord {
         stored: meta.last_membership,
@@ -131,7 +131,7 @@ async fn reading<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> + Send 
     done.map_err(|error| SendError::Failed(format!("failed to read the snapshot: {error}")))
 }
 
-/// The receiving side of one connection: at most one snapshot is on its way on it.
+/// The receiving side of one connection, which carries at most one snapshot at a time.
 pub struct Receiver {
     dir: PathBuf,
     transfers: Arc<Transfers>,
@@ -145,7 +145,7 @@ struct Incoming {
 }
 
 impl Receiver {
-    /// `dir` is on the state's file system; it is made when the first snapshot comes.
+    /// Creates a receiver. `dir` must be on the state's file system; it is created when the first snapshot arrives.
     pub fn new(dir: PathBuf, transfers: Arc<Transfers>) -> Self {
         Self {
             dir,
@@ -161,7 +161,7 @@ impl Receiver {
         membership: &[u8],
         manifest: Manifest,
     ) -> Result<(), String> {
-        // Dropping an unfinished one removes its files.
+        // Dropping an unfinished snapshot removes its files.
         drop(self.incoming.take());
         let last_membership: StoredMembership<_, _, _> = MembershipRecord::decode(membership)
             .map_err(|error| error.to_string())?

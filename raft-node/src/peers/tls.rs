@@ -1,9 +1,9 @@
-//! Connections between nodes over TLS. Both ends show a certificate of the cluster's own authority, in which a name says
-//! which node it is ([ADR 18](../../../docs/adr/0018-tls-between-nodes.md)). Here its authority and dates are checked;
-//! the handshake that follows knows which node it must be.
+//! Connections between nodes over TLS. Both ends present a certificate from the cluster's own authority, and a name in
+//! it identifies the node ([ADR 18](../../../docs/adr/0018-tls-between-nodes.md)). This module checks the issuer and
+//! the validity dates. The peer handshake that follows checks the name, because it knows which node to expect.
 //!
-//! Sessions are not resumed: a certificate that has expired meanwhile would go unnoticed. What a failover needs is open
-//! before it (`failover::ready`), so that nobody waits for handshakes then.
+//! TLS sessions are not resumed, because a certificate that has expired meanwhile would go unnoticed. The connections
+//! that a failover needs are opened in advance (`failover::ready`), so a failover does not wait for handshakes.
 
 mod open_links;
 
@@ -36,15 +36,16 @@ use crate::config::PeerFiles;
 
 const PORT: &str = "peer";
 
-/// The name in the certificate of a node. Nobody else can have it: `internal` is no domain of the Internet.
+/// Returns the host name in a node's certificate. No public host can have it, because `internal` is not an Internet
+/// domain.
 pub fn host_of(id: u64) -> String {
     format!("node-{id}.quorate.internal")
 }
 
-/// Whether the certificate is that node's.
+/// Checks that the certificate belongs to node `id`.
 ///
 /// # Errors
-/// Says whose it is.
+/// If it does not. The message names the nodes that it belongs to, if any.
 pub fn check_node(certificate: &Facts, id: u64) -> Result<(), String> {
     let host = host_of(id);
     if certificate.hosts.contains(&host) {
@@ -56,15 +57,15 @@ pub fn check_node(certificate: &Facts, id: u64) -> Result<(), String> {
     });
     let of_nodes: Vec<String> = of_nodes.collect();
     Err(match of_nodes.is_empty() {
-        true => format!("the certificate is no node's: it lacks the name {host}"),
+        true => format!("the certificate is not a node certificate: it lacks the name {host}"),
         false => format!("the certificate is for node {}, not for node {id}", of_nodes.join(", ")),
     })
 }
 
-/// What [`Tls::open`] would make of the contents of a node's certificate, its key and the authorities' file.
+/// Checks the contents of a node's certificate, key and authorities' file, in the same way as [`Tls::open`].
 ///
 /// # Errors
-/// Says why a node would not start with them.
+/// If a node would not start with these files. The message says why.
 pub fn examine(files: &[Vec<u8>; 3], id: u64) -> Result<Made<()>, String> {
     let Made { expires_s, flaw, .. } = configs(files, id)?;
     Ok(Made {
@@ -79,7 +80,7 @@ pub fn examine(files: &[Vec<u8>; 3], id: u64) -> Result<Made<()>, String> {
 pub struct Tls {
     configs: Arc<Live<Configs>>,
     links: Arc<OpenLinks>,
-    /// Connections without TLS are taken, and made where the other node has none.
+    /// Whether to accept connections without TLS, and to connect without TLS to nodes that lack it.
     optional: bool,
     metrics: TlsMetrics,
     said: Refusals,
@@ -94,10 +95,10 @@ struct Configs {
 }
 
 impl Tls {
-    /// Reads the files, and looks at them from now on.
+    /// Reads the certificate files, and reloads them whenever they change.
     ///
     /// # Errors
-    /// Says what is wrong with them.
+    /// If a file cannot be read or used.
     pub fn open(files: &PeerFiles, id: u64, optional: bool, metrics: TlsMetrics) -> anyhow::Result<Self> {
         let paths = vec![files.own.cert.clone(), files.own.key.clone(), files.ca.clone()];
         let configs = Live::open(PORT, paths, metrics.clone(), move |files| configs(files, id))
@@ -120,14 +121,14 @@ impl Tls {
     }
 
     async fn encrypt(&self, link: BoxLink) -> io::Result<Opened> {
-        // Which node it must be is for the handshake above this one; the name is not even sent.
-        let name = ServerName::try_from("quorate.internal").expect("it is a name");
+        // This name is a placeholder and is not sent. The peer handshake checks the node's real name afterwards.
+        let name = ServerName::try_from("quorate.internal").expect("the name is valid");
         let configs = self.configs.get();
         let connector = TlsConnector::from(Arc::clone(&configs.client));
         self.admit(connector.connect(name, link).await?.into(), &configs)
     }
 
-    /// Takes in a link whose handshake has used these configurations.
+    /// Registers a link whose TLS handshake was made with the configurations `used`.
     fn admit(&self, stream: TlsStream<impl Link + 'static>, used: &Arc<Configs>) -> io::Result<Opened> {
         let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
         let proof = shown(&chain)?;
@@ -155,16 +156,17 @@ impl Transport for Tls {
             match self.encrypt(link).await {
                 Err(error) if is_hang_up(&error) && self.optional => {
                     self.said
-                        .say(addr, "it does not speak TLS yet", "a peer is reached without TLS");
+                        .say(addr, "it does not use TLS yet", "connecting to a peer without TLS");
                     let link = Tcp.connect(addr).await?;
                     self.metrics.count_plain(PORT);
                     Ok(link.into())
                 }
                 Err(error) if is_hang_up(&error) => {
-                    let why = "it has ended the connection: does it speak TLS (--peer-tls-cert)?";
+                    let why = "the peer closed the connection: does it use TLS (--peer-tls-cert)?";
                     Err(io::Error::new(error.kind(), why))
                 }
-                // Also where TLS is optional: a node with a wrong certificate is not spoken to without one.
+                // Other errors, such as a wrong certificate, never cause a fallback to plain TCP, even if TLS is
+                // optional.
                 done => done,
             }
         })
@@ -192,7 +194,7 @@ impl Transport for Tls {
             match acceptor.accept(link).into_fallible().await {
                 Ok(stream) => self.admit(stream.into(), &configs),
                 Err((error, link)) => {
-                    // It is told why, and must have the time to read it.
+                    // Give the peer time to read the TLS alert that explains the failure.
                     part(link).await;
                     Err(error)
                 }
@@ -201,8 +203,8 @@ impl Transport for Tls {
     }
 }
 
-/// Whether the other end has gone without a word of TLS. So does a node that has none: it does not understand what it is
-/// told. One that has TLS says what it does not like.
+/// Returns whether the other end closed the connection without a TLS alert. A node without TLS does that, because it
+/// cannot parse the handshake. A node with TLS would send an alert with the reason.
 fn is_hang_up(error: &io::Error) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
     matches!(
@@ -214,11 +216,11 @@ fn is_hang_up(error: &io::Error) -> bool {
 fn shown(chain: &[CertificateDer<'_>]) -> io::Result<Proof> {
     let damaged = |why: String| io::Error::new(io::ErrorKind::InvalidData, why);
     let first = chain.first();
-    let first = first.ok_or_else(|| damaged("the other side has shown no certificate".to_owned()))?;
+    let first = first.ok_or_else(|| damaged("the other side presented no certificate".to_owned()))?;
     Ok(Proof::Certificate(facts(first).map_err(damaged)?))
 }
 
-/// Both roles of this node, out of its certificate, the key, and the certificate of the authority.
+/// Builds this node's client and server configurations from its certificate, its key and the authorities' certificates.
 fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
     let own = Arc::new(certified(&files[0], &files[1])?);
     let (mut roots, mut authorities) = (RootCertStore::empty(), BTreeSet::new());
@@ -235,7 +237,7 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
     let own_facts = facts_of_chain(&own.cert)?;
     let clients = WebPkiClientVerifier::builder_with_provider(roots, provider()).build();
     let clients = clients.map_err(|error| format!("the authority cannot be used: {error}"))?;
-    // What the other nodes will say of it, when they dial this node and when it dials them.
+    // Check this node's certificate as its peers will: as a server certificate, and as a client certificate.
     let checked = verifier
         .check(&own.cert)
         .and_then(|()| clients.verify_client_cert(&own.cert[0], &own.cert[1..], UnixTime::now()))
@@ -273,7 +275,7 @@ fn configs(files: &[Vec<u8>], id: u64) -> Result<Made<Configs>, String> {
     })
 }
 
-/// Checks everything of a certificate but the name.
+/// A verifier that checks everything in a certificate except the name.
 #[derive(Debug)]
 struct OfCluster {
     roots: Arc<RootCertStore>,
@@ -336,7 +338,7 @@ impl ServerCertVerifier for OfCluster {
     }
 }
 
-/// A link whose first byte was read to see what it is.
+/// A link that replays its first byte, which was read to detect TLS.
 struct Begun {
     first: Option<u8>,
     link: BoxLink,

@@ -1,5 +1,5 @@
-//! How connections between nodes come about: TCP in a process, simulated links in the simulation.
-//! What travels on them is the same.
+//! Opens connections between nodes: TCP in a real process, simulated links in the simulation. The protocol is the same
+//! on both.
 
 use std::fmt;
 use std::io;
@@ -14,26 +14,26 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::{first_address, resolver};
 
-/// The two ends of a connection read and write bytes in order.
+/// One end of a connection: an ordered byte stream in both directions.
 pub trait Link: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin> Link for T {}
 
 pub type BoxLink = Box<dyn Link>;
 
-/// A link on which both ends may speak now, and what the other end has shown of itself.
+/// A link that is ready for the peer handshake, with the other end's proof of identity.
 pub struct Opened {
     pub link: BoxLink,
     pub proof: Proof,
 }
 
-/// What says which node is at the other end.
+/// The evidence of which node is at the other end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Proof {
-    /// Nothing but its word: these nodes do without TLS, or may.
+    /// No proof is required, because TLS is off or optional.
     NotAsked,
     Certificate(Facts),
-    /// It came without TLS, and may not.
+    /// The other end connected without TLS, although TLS is required.
     Missing,
 }
 
@@ -49,17 +49,17 @@ impl From<BoxLink> for Opened {
 pub trait Transport: fmt::Debug + Send + Sync {
     fn connect<'a>(&'a self, addr: &'a str) -> BoxFuture<'a, io::Result<BoxLink>>;
 
-    /// Whether it takes so long to open a connection that those for a failover are opened beforehand.
+    /// Returns whether opening a connection is so slow that the connections for a failover should be opened in advance.
     fn is_slow_to_open(&self) -> bool {
         false
     }
 
-    /// What is done with a link that this node has dialled, to this address, before anything is said on it.
+    /// Secures an outgoing link to this address, before the peer handshake. The default does nothing.
     fn secure<'a>(&'a self, link: BoxLink, _addr: &'a str) -> BoxFuture<'a, io::Result<Opened>> {
         Box::pin(ready(Ok(link.into())))
     }
 
-    /// The same with a link that was accepted.
+    /// Secures an accepted link, before the peer handshake. The default does nothing.
     fn receive(&self, link: BoxLink) -> BoxFuture<'_, io::Result<Opened>> {
         Box::pin(ready(Ok(link.into())))
     }
@@ -68,13 +68,13 @@ pub trait Transport: fmt::Debug + Send + Sync {
 pub type SharedTransport = Arc<dyn Transport>;
 
 pub trait Listener: Send {
-    /// A link, and where it comes from.
+    /// Accepts a link, and returns it with its source address.
     fn accept(&mut self) -> BoxFuture<'_, io::Result<(BoxLink, IpAddr)>>;
 }
 
 pub type BoxListener = Box<dyn Listener>;
 
-/// A connection whose peer confirms nothing that was sent for this long has ended.
+/// How long sent data may stay unacknowledged before the kernel closes the connection (`TCP_USER_TIMEOUT`).
 pub const USER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// TCP over the machine's own network.
@@ -104,7 +104,7 @@ impl Listener for TcpListener {
     }
 }
 
-/// Small frames must not wait for more to come, and a peer whose machine vanished must be noticed.
+/// Configures a socket so that small frames are sent at once, and a peer whose machine has vanished is noticed.
 fn tune(stream: &TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     let keepalive = socket2::TcpKeepalive::new()

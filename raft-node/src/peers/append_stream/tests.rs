@@ -11,7 +11,7 @@ use crate::peers::framing::Framing;
 use crate::peers::transport::BoxLink;
 use crate::types::{Entry, EntryPayload, to_raft_log_id, to_raft_vote};
 
-/// Less than what an append may be held.
+/// A time shorter than `HOLD_MAX`.
 const A_MOMENT: Duration = Duration::from_micros(300);
 const LONG: Duration = Duration::from_millis(50);
 
@@ -23,7 +23,7 @@ fn log_id(index: u64) -> log::LogId {
     }
 }
 
-/// The entries from..to, with the commit that the leader knows.
+/// Builds an append of the entries `from..to`, with the leader's commit index.
 fn append(from: u64, to: u64, commit: u64) -> AppendRequest {
     AppendRequest {
         vote: to_raft_vote(Vote {
@@ -42,12 +42,12 @@ fn append(from: u64, to: u64, commit: u64) -> AppendRequest {
     }
 }
 
-/// What openraft makes of a commit when there is nothing else to send: `upto` is the last entry that was.
+/// Builds the empty append with which openraft announces a commit. `upto` is the last entry already sent.
 fn commit_only(upto: u64, commit: u64) -> AppendRequest {
     append(upto + 1, upto + 1, commit)
 }
 
-/// An append as the peer sees it: entries from..to, and the commit.
+/// An append as the peer sees it: `(from, to, commit)`, where `from..to` are the entries.
 type Seen = (u64, u64, u64);
 
 struct Peer {
@@ -71,7 +71,7 @@ impl Peer {
         )
     }
 
-    /// What has come by now.
+    /// Returns the next append if one has already arrived.
     fn received(&mut self) -> Option<Seen> {
         self.receive().now_or_never()
     }
@@ -90,7 +90,7 @@ impl Peer {
     }
 }
 
-/// One end of a stream, the other, and what openraft has for it.
+/// Both ends of a stream of appends, and the channel through which openraft would feed it.
 struct Bench {
     link: AppendLink,
     exchange: Exchange<UnboundedReceiver<AppendRequest>>,
@@ -107,7 +107,7 @@ fn in_flight() -> InFlight {
 }
 
 impl Bench {
-    /// Begins with entry 1.
+    /// Starts a stream whose first append carries entry 1.
     fn new() -> Self {
         let (near, far) = duplex(1 << 16);
         let hang_up = CancellationToken::new();
@@ -136,7 +136,7 @@ impl Bench {
         poll_fn(|cx| exchange.poll_next(link, cx)).await
     }
 
-    /// Does what can be done at once; there must be no answer yet.
+    /// Polls the stream once, and asserts that it has no reply yet.
     fn run(&mut self) {
         let answer = self.next().now_or_never();
         assert!(answer.is_none(), "{answer:?}");
@@ -147,7 +147,7 @@ impl Bench {
         self.run();
     }
 
-    /// The peer has these entries, and says so.
+    /// Asserts that the peer receives this append, then has the peer acknowledge it.
     async fn acked(&mut self, seen: Seen) {
         assert_eq!(self.peer.receive().await, seen);
         self.peer.take(seen.1 - 1).await;
@@ -157,7 +157,7 @@ impl Bench {
         }
     }
 
-    /// Entries 1 and 2 have come so closely that a commit is worth holding.
+    /// Starts a stream in which entries 1 and 2 were sent so close together that the next commit will be held.
     async fn at_pace() -> Self {
         let mut bench = Self::new();
         bench.run();
@@ -177,26 +177,26 @@ async fn a_commit_goes_along_with_the_entries_that_follow_closely() {
     bench.push(commit_only(2, 2));
     advance(A_MOMENT).await;
     bench.run();
-    assert_eq!(bench.peer.received(), None, "it is held");
+    assert_eq!(bench.peer.received(), None, "the commit is held");
     bench.push(append(3, 4, 2));
     bench.acked((3, 4, 2)).await;
     advance(LONG).await;
     bench.run();
-    assert_eq!(bench.peer.received(), None, "it went along");
+    assert_eq!(bench.peer.received(), None, "the commit was sent with the entries");
     assert!(bench.exchange.in_flight.is_empty());
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
     let mut bench = Bench::at_pace().await;
-    // Another commit before the time is over does not begin it anew.
+    // A second commit during the hold does not restart the hold timer.
     bench.push(append(3, 5, 2));
     bench.acked((3, 5, 2)).await;
     let since = Instant::now();
     bench.push(commit_only(4, 3));
     advance(HOLD_MAX - Duration::from_micros(100)).await;
     bench.push(commit_only(4, 4));
-    assert_eq!(bench.peer.received(), None, "it is held");
+    assert_eq!(bench.peer.received(), None, "the commit is held");
     let Bench {
         link, exchange, peer, ..
     } = &mut bench;
@@ -214,14 +214,14 @@ async fn a_commit_that_nothing_follows_is_held_for_a_moment_only() {
     bench.peer.take(4).await;
     assert!(matches!(bench.next().await, Some(Ok(StreamOutcome::Matching(_)))));
 
-    // The pace is lost: the next commit goes at once.
+    // No entries followed the held commit, so the next commit is sent at once.
     bench.push(append(5, 6, 4));
     bench.acked((5, 6, 4)).await;
     bench.push(commit_only(5, 5));
     assert_eq!(bench.peer.received(), Some((6, 6, 5)));
 }
 
-/// openraft would take the answer for one to the commits behind it too.
+/// openraft would also count the reply for the commit-only appends that were created after its request.
 #[tokio::test(start_paused = true)]
 async fn an_answer_proves_only_what_was_sent_when_its_request_was() {
     let mut bench = Bench::at_pace().await;
@@ -275,7 +275,7 @@ async fn what_says_something_else_does_not_replace_a_commit() {
     }
 }
 
-/// It looks for where the logs part, or it is a stream that begins anew: openraft waits for its answer.
+/// Such an append probes where the logs diverge, or restarts a stream. Either way, openraft waits for its reply.
 #[tokio::test(start_paused = true)]
 async fn an_append_that_asks_where_the_peer_stands_is_not_held() {
     let mut bench = Bench::at_pace().await;
@@ -287,7 +287,7 @@ async fn an_append_that_asks_where_the_peer_stands_is_not_held() {
 async fn at_the_end_what_is_held_is_sent_first() {
     let mut bench = Bench::at_pace().await;
     bench.push(commit_only(2, 2));
-    assert_eq!(bench.peer.received(), None, "it is held");
+    assert_eq!(bench.peer.received(), None, "the commit is held");
     bench.input.disconnect();
     bench.run();
     bench.acked((3, 3, 2)).await;
@@ -358,7 +358,7 @@ async fn no_more_is_in_flight_than_the_window_holds() {
 #[tokio::test(start_paused = true)]
 async fn a_peer_that_answers_nothing_for_long_has_stopped() {
     let mut bench = Bench::at_pace().await;
-    // While nothing is in flight nobody need answer.
+    // Silence is not a stall while no append is in flight.
     advance(2 * APPEND_STALL).await;
     bench.run();
     let since = Instant::now();
@@ -397,7 +397,7 @@ async fn answers_to_an_earlier_stream_are_passed_over() {
         matches!(answer, Some(Ok(StreamOutcome::Matching(Some(id)))) if id == log_id(3)),
         "{answer:?}"
     );
-    // Nobody is asked now: an answer all the same is none that we could explain.
+    // A reply while no append is in flight is a protocol error.
     bench.peer.take(3).await;
     assert!(matches!(bench.next().await, Some(Err(Broken::Connection(_)))));
 }

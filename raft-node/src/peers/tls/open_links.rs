@@ -1,4 +1,4 @@
-//! The open links with TLS, so that those can be ended whose authority is no longer trusted.
+//! Tracks the open TLS links, so that they can be closed when their certificate authority stops being trusted.
 
 use std::io;
 use std::pin::Pin;
@@ -12,16 +12,17 @@ use tokio::sync::oneshot::{self, error::TryRecvError};
 use super::OfCluster;
 use crate::peers::transport::BoxLink;
 
-/// Bounded by the connections, because each new link removes the closed ones. The lock is never held across an await.
+/// The open links. The number of connections bounds the list, because adding a link removes the closed ones. The lock
+/// is never held across an await.
 #[derive(Debug, Default)]
 pub(super) struct OpenLinks(Mutex<Vec<Open>>);
 
 #[derive(Debug)]
 struct Open {
-    /// What the other end has shown. It is not empty.
+    /// The certificate chain that the other end presented. Never empty.
     chain: Vec<CertificateDer<'static>>,
     since: UnixTime,
-    /// Dropping it ends the link.
+    /// Dropping this sender closes the link.
     keeps_open: oneshot::Sender<()>,
 }
 
@@ -38,7 +39,8 @@ impl OpenLinks {
         Box::new(Endable { link, ended })
     }
 
-    /// Ends the links that these authorities would not have let in. A certificate that has expired since then ends none.
+    /// Closes the links that these authorities would have rejected when the link was opened. A link stays open if its
+    /// certificate has merely expired since then.
     pub(super) fn end_untrusted(&self, verifier: &OfCluster) {
         let mut links = self.lock();
         links.retain(|open| !open.keeps_open.is_closed());
@@ -58,7 +60,7 @@ impl OpenLinks {
     }
 }
 
-/// A link whose reads and writes fail once it was ended. A waiting reader is woken.
+/// A link that can be closed from outside. Its reads and writes then fail, and a waiting reader is woken.
 struct Endable {
     link: BoxLink,
     ended: oneshot::Receiver<()>,
@@ -79,7 +81,7 @@ impl Endable {
 impl AsyncRead for Endable {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         if !self.ended.is_terminated() {
-            // This only asks to be woken. The next line looks at the result.
+            // This poll only registers the waker. `link()` checks the result.
             let _ = Pin::new(&mut self.ended).poll(cx);
         }
         self.link()?.poll_read(cx, buf)

@@ -1,4 +1,4 @@
-//! Two nodes over loopback: who is let in, and what both say of who is not.
+//! Tests with two nodes over loopback: which certificates are accepted, and which error each side reports.
 
 use std::path::Path;
 use std::time::Duration;
@@ -27,7 +27,7 @@ impl Authority {
         Self(CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap())
     }
 
-    /// The certificate of a node, and its key.
+    /// Issues a certificate for node `of`, and returns it with its key.
     fn issue(&self, of: u64, is_expired: bool) -> [String; 2] {
         let mut params = CertificateParams::new([host_of(of)]).unwrap();
         if is_expired {
@@ -38,7 +38,7 @@ impl Authority {
         [certificate.pem(), key.serialize_pem()]
     }
 
-    /// A node with the certificate of `of`.
+    /// Builds the transport of node `id`, with a certificate issued for node `of`.
     fn node(&self, id: u64, of: u64, optional: bool, is_expired: bool) -> SharedTransport {
         let dir = tempfile::tempdir().unwrap();
         let [certificate, key] = self.issue(of, is_expired);
@@ -69,7 +69,7 @@ fn book(id: u64) -> PeerBook {
     PeerBook::new(id, u128::from(id) * 11, &members, None)
 }
 
-/// Node 1 dials node 2. What each says of it; empty: they have met.
+/// Has node 1 dial node 2. Returns the error of each side, or an empty string on success.
 async fn meet(one: &SharedTransport, two: &SharedTransport) -> (String, String) {
     let mut listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let addr = listener.local_addr().unwrap().to_string();
@@ -93,7 +93,7 @@ async fn meet(one: &SharedTransport, two: &SharedTransport) -> (String, String) 
     };
     let said = met.map_or_else(|error| error.to_string(), |_| String::new());
     let mut answered = told.recv().await.unwrap();
-    // On the first connection they may have found out that one of them has no TLS.
+    // The first connection may have failed only because one node has no TLS. Then the dialler has made a second one.
     while said.is_empty() && !answered.is_empty() {
         answered = told.recv().await.unwrap();
     }
@@ -128,7 +128,7 @@ async fn strangers_are_refused_and_both_sides_say_why() {
             "unknown issuer",
             of_another_cluster,
         ),
-        // They may do without TLS, but not because a certificate is wrong.
+        // Optional TLS does not allow a fallback after a wrong certificate.
         (
             &own.node(1, 1, true, false),
             &other.node(2, 2, true, false),
@@ -150,7 +150,7 @@ async fn strangers_are_refused_and_both_sides_say_why() {
         (
             &own.node(1, 3, false, false),
             &two,
-            "node 1 is not let in: the certificate is for node 3, not for node 1",
+            "node 1 is rejected: the certificate is for node 3, not for node 1",
             "the certificate is for node 3, not for node 1",
         ),
         (
@@ -165,7 +165,7 @@ async fn strangers_are_refused_and_both_sides_say_why() {
             found.0.contains(said) && found.1.contains(answered),
             "{said}: {found:?}"
         );
-        assert!(!found.1.is_empty(), "it was let in: {found:?}");
+        assert!(!found.1.is_empty(), "the dialler was accepted: {found:?}");
     }
 }
 
@@ -221,14 +221,14 @@ async fn a_node_without_tls_meets_those_for_whom_it_is_optional() {
     }
     let (said, answered) = meet(&plain(), &strict_two).await;
     assert!(
-        said.contains("came without TLS") && answered.contains("came without TLS"),
+        said.contains("connected without TLS") && answered.contains("connected without TLS"),
         "{said}, {answered}"
     );
     let (said, _) = meet(&strict_one, &plain()).await;
-    assert!(said.contains("does it speak TLS"), "{said}");
+    assert!(said.contains("does it use TLS"), "{said}");
 }
 
-/// A node whose files stay, so that the test can change whom it trusts.
+/// A node that keeps its certificate files, so that the test can change which authorities it trusts.
 struct Changing {
     tls: Tls,
     dir: tempfile::TempDir,
@@ -250,7 +250,7 @@ impl Changing {
         Self { tls, dir }
     }
 
-    /// This node's end of a link, and the other's.
+    /// Dials `other`, and returns this node's end of the link and the other's.
     async fn dial(&self, other: &Self) -> (BoxLink, BoxLink) {
         let (near, far) = duplex(1 << 16);
         let (near, far) = tokio::join!(self.tls.secure(Box::new(near), ""), other.tls.receive(Box::new(far)));
