@@ -1,10 +1,9 @@
-//! What was asked and what was answered, in the order in which it happened, as JSON lines.
+//! Records the clients' requests and responses in the order in which they happened, as JSON lines.
 //!
-//! Each operation is one `invoke` and at most one end: `ok`; `fail`, only where it certainly did
-//! not happen; `info`, where it may have happened. A process does one thing at a time, and one
-//! whose operation ended in `info` is retired, since that operation may still take effect. Faults
-//! stand in the same file, as `info` of the process `nemesis`. The shape converts to the EDN that
-//! Jepsen's checkers read and to the events of Porcupine.
+//! Each operation has one `invoke` event and at most one completion: `ok`, `fail` (it certainly had no effect) or
+//! `info` (it may have had an effect). A process runs one operation at a time. A process whose operation ended in
+//! `info` is retired, because that operation may still take effect. Faults are recorded in the same file, as `info`
+//! events of the process `nemesis`. The format converts to EDN for Jepsen's checkers and to Porcupine's events.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, BufWriter, Write};
@@ -17,19 +16,19 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// `f` of a message sent: `key` is the room, `value` its text, `seq` where it was put.
+/// The `f` of sending a message. `key` is the room, `value` the text, and `seq` the seq that the message got.
 pub const SEND: &str = "send";
-/// `f` of a linearizable read of a room: `value` is the page, `[[seq, text], …]`, and `seq` the
-/// last seq of the room as the answer shows it.
+/// The `f` of a linearizable read of a room. `value` is the page, `[[seq, text], …]`, and `seq` is the room's last seq
+/// according to the response.
 pub const READ: &str = "read";
-/// `f` of several messages sent in one request, all or none: the beginning's `value` is the texts,
-/// that of an answer the seqs, and `seq` the first of them.
+/// The `f` of sending several messages atomically in one request. `value` holds the texts in the invocation and the
+/// seqs in the completion. `seq` is the first of those seqs.
 pub const BATCH: &str = "batch";
-/// `f` of a whole room as one node has it after everything: `value` as for a read, or, where it is
-/// the same as that of a node before, `{"same_as": NODE, "hash": HEX}`.
+/// The `f` of reading a whole room from one node at the end of a run. `value` is as for a read, or `{"same_as": NODE,
+/// "hash": HEX}` if an earlier node had the same content.
 pub const DRAIN: &str = "drain";
 
-/// Who did it: a client, by number, or the one who breaks things.
+/// The source of an event: a numbered client, or the nemesis, which injects the faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Process {
@@ -55,7 +54,7 @@ pub enum Kind {
 /// One line of the history.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Event {
-    /// Counts from 0; the order of the file.
+    /// The event's position in the file, counted from 0.
     pub index: u64,
     pub process: Process,
     #[serde(rename = "type")]
@@ -69,7 +68,7 @@ pub struct Event {
     pub seq: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rev: Option<u64>,
-    /// Since the history began, by a clock that never steps.
+    /// The time since the history began, on a monotonic clock.
     pub time_ns: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<u64>,
@@ -77,7 +76,7 @@ pub struct Event {
     pub error: Option<String>,
 }
 
-/// What an event says, before it has its place and time.
+/// The content of an event, before it gets its index and time.
 #[derive(Debug, Clone, Default)]
 pub struct Entry {
     pub key: Option<String>,
@@ -89,7 +88,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Of an operation on `key` that `node` is asked for.
+    /// Returns an entry for an operation on `key` that is sent to `node`.
     pub fn of(key: &str, node: u64) -> Self {
         Self {
             key: Some(key.to_owned()),
@@ -99,16 +98,16 @@ impl Entry {
     }
 }
 
-/// Nanoseconds since the history began, by a clock that never steps: real time, or simulated time.
+/// A monotonic clock, real or simulated, that returns the nanoseconds since the history began.
 pub type Clock = Box<dyn Fn() -> u64 + Send + Sync>;
 
-/// How many operations have ended, by how.
+/// The number of completed operations, by outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Ended {
     pub ok: u64,
     pub failed: u64,
     pub unknown: u64,
-    /// Of the successful ones those that were to change something: all but reads of whatever kind.
+    /// The number of successful operations that were writes.
     pub written: u64,
 }
 
@@ -118,13 +117,13 @@ impl Ended {
     }
 }
 
-/// Whether operations of this name read back what there is after everything.
+/// Returns whether `f` names a drain, which reads the final state at the end of a run.
 pub fn is_drain(f: &str) -> bool {
     f == DRAIN || f.ends_with(".drain")
 }
 
-/// Whether operations of this name are to change something in the cluster. Names of those that are not end in one
-/// of the words that say so, or belong to a fence, which is a resource outside.
+/// Returns whether `f` names an operation that writes to the cluster. Reads are recognised by the suffix of their name.
+/// `fence.` operations do not count, because the fence is a resource outside the cluster.
 pub fn is_write(f: &str) -> bool {
     const LOOKS: [&str; 11] = [
         "read", "drain", "get", "list", "look", "stream", "deliver", "watch", "sync", "resume", "process",
@@ -132,11 +131,11 @@ pub fn is_write(f: &str) -> bool {
     !f.starts_with("fence.") && !LOOKS.iter().any(|word| f.ends_with(word))
 }
 
-/// A history that is being made, by many tasks at once.
+/// A history that many tasks record into concurrently.
 pub struct History {
     clock: Clock,
     clients: AtomicU64,
-    /// Held for one push or one buffered line, never across an await.
+    /// The recorded events. Locked for one push or one buffered line, never across an await.
     written: Mutex<Written>,
 }
 
@@ -159,7 +158,7 @@ struct Written {
 #[derive(Debug)]
 enum Place {
     Memory(Vec<Event>),
-    /// Memory holds one buffer, however long the history grows.
+    /// A file. Only one buffer is kept in memory, however long the history grows.
     File(BufWriter<File>, PathBuf),
 }
 
@@ -176,11 +175,11 @@ impl History {
 
     /// Writes every event to the file, as a line of JSON, and keeps none in memory.
     pub fn to_file(path: &Path) -> Result<Self> {
-        let file = File::create(path).with_context(|| format!("failed to make {}", path.display()))?;
+        let file = File::create(path).with_context(|| format!("failed to create {}", path.display()))?;
         Ok(Self::with(Place::File(BufWriter::new(file), path.to_owned())))
     }
 
-    /// In memory, by another clock than this machine's.
+    /// Creates an in-memory history that uses the given clock instead of the machine's.
     pub fn by_clock(clock: Clock) -> Self {
         Self {
             clock,
@@ -202,28 +201,28 @@ impl History {
         }
     }
 
-    /// A process that has not been used yet.
+    /// Returns a new, unused client process.
     pub fn new_client(&self) -> Process {
         Process::Client(self.clients.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Nanoseconds since the history began, as an event recorded now would say.
+    /// Returns the nanoseconds since the history began, on the clock that timestamps events.
     pub fn now_ns(&self) -> u64 {
         (self.clock)()
     }
 
-    /// How many events there are so far.
+    /// Returns the number of events so far.
     pub fn now_events(&self) -> u64 {
         self.written.lock().expect("no holder of this lock panics").next
     }
 
-    /// How many operations have ended so far, drains not counted.
+    /// Returns the number of operations completed so far, excluding drains.
     pub fn ended(&self) -> Ended {
         self.written.lock().expect("no holder of this lock panics").ended
     }
 
-    /// Appends an event; its time is now. Call it before the request is sent, and after the answer
-    /// has arrived: the interval must not be shorter than the operation.
+    /// Appends an event with the current time. Call this before sending the request and again after the response has
+    /// arrived, so that the recorded interval covers the whole operation.
     pub fn record(&self, process: Process, kind: Kind, f: &str, entry: Entry) {
         let Entry {
             key,
@@ -247,7 +246,7 @@ impl History {
             error,
         };
         let mut written = self.written.lock().expect("no holder of this lock panics");
-        // Taken inside the lock, so that times never step back along the file.
+        // Read the clock under the lock, so that timestamps never decrease within the file.
         event.time_ns = (self.clock)();
         event.index = written.next;
         written.next += 1;
@@ -272,7 +271,7 @@ impl History {
         }
     }
 
-    /// Notes a fault, for example `kill` of node 2.
+    /// Records a fault, for example `kill` of node 2.
     pub fn fault(&self, f: &str, node: Option<u64>) {
         let entry = Entry {
             node,
@@ -281,12 +280,12 @@ impl History {
         self.nemesis(f, entry);
     }
 
-    /// Notes something that is done to the cluster.
+    /// Records an event of the nemesis process.
     pub fn nemesis(&self, f: &str, entry: Entry) {
         self.record(Process::Fault(Nemesis::Nemesis), Kind::Info, f, entry);
     }
 
-    /// All events so far, read back where they are in a file.
+    /// Returns all events so far, reading them from the file if there is one.
     pub fn events(&self) -> Vec<Event> {
         let mut written = self.written.lock().expect("no holder of this lock panics");
         let path = match &mut written.place {
@@ -296,7 +295,7 @@ impl History {
                 path.clone()
             }
         };
-        // Lines that are appended meanwhile are not of "so far", and might be read in part.
+        // The lock is still held, so no line can be appended during the read and be seen incomplete.
         read_file(&path).expect("the file holds what was written to it")
     }
 }
@@ -321,7 +320,7 @@ pub fn read_file(path: &Path) -> Result<Vec<Event>> {
     }
 }
 
-/// Reads the lines of a history back.
+/// Parses a history from JSON lines.
 pub fn read(lines: &str) -> Result<Vec<Event>> {
     let parse = |(number, line)| serde_json::from_str(line).with_context(|| format!("line {}: {line}", number + 1));
     lines.lines().enumerate().map(parse).collect()

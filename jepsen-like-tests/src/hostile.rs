@@ -1,6 +1,5 @@
-//! Clients that mean harm, or might as well: they open connections and say nothing, say it byte by
-//! byte, or say too much. Whatever they do, they must not be able to do it for long, and those who
-//! mean well must not notice.
+//! Misbehaving clients for tests: they open connections and then send nothing, send one byte at a time, or send too
+//! much. The node must disconnect them soon, and well-behaved clients must not be affected.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,42 +11,42 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// How many of each kind there are.
+/// The number of misbehaving clients of each kind.
 #[derive(Debug, Clone, Copy)]
 pub struct Crowd {
-    /// Connections that never say a word.
+    /// Connections that never send anything.
     pub silent: usize,
-    /// Requests whose heads come byte by byte.
+    /// Requests whose headers are sent one byte at a time.
     pub heads: usize,
-    /// Requests whose bodies do.
+    /// Requests whose bodies are sent one byte at a time.
     pub bodies: usize,
-    /// Peers that flood over HTTP/2, each on one connection after the other, for as long as the rest lasts.
+    /// Clients that flood over HTTP/2. Each one keeps reconnecting until the other kinds have been disconnected.
     pub floods: usize,
 }
 
-/// What became of them: the node ended each of these connections.
+/// The number of connections of each kind that the node closed.
 #[derive(Debug, Clone, Copy)]
 pub struct Cut {
     pub silent: usize,
     pub heads: usize,
-    /// Those that were told so, by a 408, before.
+    /// The slow bodies that got a 408 response before the connection was closed.
     pub bodies: usize,
     pub floods: usize,
 }
 
-/// How fast drips come.
+/// The interval between two bytes of a slow request.
 const DRIP: Duration = Duration::from_millis(200);
-/// Connections at once that are being made.
+/// The maximum number of silent connections that are being opened concurrently.
 const OPENED_AT_ONCE: usize = 64;
 
-/// Sends the whole crowd against the node, and returns when it has cut the last of them. Fails when
-/// one is still there after `within`.
+/// Runs all clients of `crowd` against the node, and waits until the node has disconnected them. Fails if one is still
+/// connected after `within`.
 pub async fn attack(node: SocketAddr, crowd: Crowd, within: Duration) -> Result<Cut> {
     raise_open_files(crowd.silent + crowd.heads + crowd.bodies + crowd.floods)?;
     let cut_floods = AtomicUsize::new(0);
     let floods = async {
         join_all((0..crowd.floods).map(|_| flood(node, &cut_floods))).await;
-        // Nobody floods.
+        // Reached only if `crowd.floods` is 0. Let the other clients finish.
         std::future::pending::<()>().await;
     };
     let head = b"GET /v1/users HTTP/1.1\r\nHost: x\r\nX-Drip: ".to_vec();
@@ -65,8 +64,8 @@ pub async fn attack(node: SocketAddr, crowd: Crowd, within: Duration) -> Result<
         tokio::try_join!(silent, heads, bodies)
     };
     let ((), heads, bodies) = tokio::select! {
-        ended = tokio::time::timeout(within, rest) => ended.context("the node has not cut them all")??,
-        () = floods => unreachable!("a flood goes on for ever"),
+        ended = tokio::time::timeout(within, rest) => ended.context("the node left connections open")??,
+        () = floods => unreachable!("a flood never finishes"),
     };
     Ok(Cut {
         silent: crowd.silent,
@@ -79,7 +78,7 @@ pub async fn attack(node: SocketAddr, crowd: Crowd, within: Duration) -> Result<
     })
 }
 
-/// The soft limit of open files is often too low for so many sockets.
+/// Raises the soft limit on open files, which is often too low for this many sockets.
 fn raise_open_files(sockets: usize) -> Result<()> {
     let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
     let needed = sockets as u64 + 512;
@@ -99,14 +98,14 @@ async fn open(node: SocketAddr, count: usize) -> Result<Vec<TcpStream>> {
     Ok(sockets)
 }
 
-/// Reads until the node ends the connection.
+/// Reads until the node closes the connection.
 async fn end(mut socket: TcpStream) -> Vec<u8> {
     let mut answer = Vec::new();
     while socket.read_buf(&mut answer).await.is_ok_and(|read| read > 0) {}
     answer
 }
 
-/// Sends how a request begins and then one byte after the other, until the node ends the connection.
+/// Sends the start of a request and then one byte at a time, until the node closes the connection.
 async fn drip(node: SocketAddr, begun: &[u8]) -> Result<Vec<u8>> {
     let mut socket = TcpStream::connect(node).await?;
     socket.write_all(begun).await?;
@@ -117,21 +116,21 @@ async fn drip(node: SocketAddr, begun: &[u8]) -> Result<Vec<u8>> {
         let mut drips = tokio::time::interval(DRIP);
         loop {
             drips.tick().await;
-            // What the node no longer takes is seen by the reading half.
+            // Ignore write errors: the reading half notices when the connection is closed.
             let _ = to_node.write_all(b" ").await;
         }
     };
-    tokio::select! { () = read => {}, () = write => unreachable!("it drips for ever") }
+    tokio::select! { () = read => {}, () = write => unreachable!("the writer never finishes") }
     Ok(answer)
 }
 
-/// One connection after the other that asks, takes back, and pings, as fast as the node reads. Counts
-/// those that the node ended.
+/// Sends requests, cancellations and pings as fast as the node reads them, and reconnects when the node closes the
+/// connection. Counts the closed connections in `cut`.
 async fn flood(node: SocketAddr, cut: &AtomicUsize) {
     let mut begun = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
     begun.extend(frame(SETTINGS, 0, 0, &[]));
     loop {
-        // Where the node has too many connections, or just none to give, it is tried again.
+        // Retry if the node cannot accept a connection at the moment.
         let Ok(mut socket) = TcpStream::connect(node).await else {
             tokio::time::sleep(DRIP).await;
             continue;
@@ -155,7 +154,7 @@ async fn flood(node: SocketAddr, cut: &AtomicUsize) {
                 }
             }
         };
-        // The end is read after what was refused to be written.
+        // After a write fails, keep reading until the connection is closed.
         tokio::join!(write, read);
         cut.fetch_add(1, Ordering::Relaxed);
     }

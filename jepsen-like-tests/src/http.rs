@@ -1,5 +1,5 @@
-//! The HTTP of the contract, written apart from the project's own client: a call is described,
-//! sent to one node, and its answer kept whole. No redirect is followed and nothing is retried.
+//! An HTTP client for the documented API, independent of the project's own client. It sends a call to one node and
+//! keeps the whole response. It follows no redirects and never retries.
 
 use std::fmt;
 use std::path::Path;
@@ -11,24 +11,24 @@ use reqwest::Method;
 use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use serde_json::Value;
 
-/// How long past its own time-out a node may take to answer before the test stops waiting.
+/// The extra time that a test waits for a response after the request's own time-out has passed.
 pub const GRACE: Duration = Duration::from_secs(5);
-/// What the contract promises when a request names no time-out.
+/// The API's documented time-out for a request that does not set one.
 const REQUEST_TIMEOUT_DEFAULT: Duration = Duration::from_secs(5);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 const UNRESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// A name as it stands in a path or a header.
+/// Percent-encodes a name for use in a path or a header.
 pub fn encoded(name: &str) -> String {
     utf8_percent_encode(name, UNRESERVED).to_string()
 }
 
-/// One request, for whichever node it is sent to.
+/// An HTTP request that can be sent to any node.
 #[derive(Debug, Clone)]
 pub struct Call {
     pub method: Method,
-    /// With its query, percent-encoded.
+    /// The path and query, percent-encoded.
     pub path: String,
     pub headers: Vec<(String, String)>,
     pub body: Option<Vec<u8>>,
@@ -59,7 +59,7 @@ impl Call {
         Self::new(Method::PUT, path).json(body)
     }
 
-    /// The same call to another path.
+    /// Replaces the path.
     pub fn at(mut self, path: impl Into<String>) -> Self {
         self.path = path.into();
         self
@@ -69,7 +69,7 @@ impl Call {
         self.raw("application/json", body.to_string().into_bytes())
     }
 
-    /// Any bytes under any media type.
+    /// Sets the body and its media type.
     pub fn raw(mut self, media_type: &str, body: Vec<u8>) -> Self {
         self.body = Some(body);
         self.header(CONTENT_TYPE.as_str(), media_type)
@@ -80,7 +80,7 @@ impl Call {
         self
     }
 
-    /// The caller in open mode.
+    /// Sets the calling user, for nodes in open authentication mode.
     pub fn as_user(self, user: &str) -> Self {
         self.header("X-Quorate-User", encoded(user))
     }
@@ -89,12 +89,12 @@ impl Call {
         self.header("Idempotency-Key", key)
     }
 
-    /// The state that the answer must at least reflect.
+    /// Requires the response to reflect at least this position.
     pub fn min_position(self, position: &str) -> Self {
         self.header("X-Quorate-Min-Position", position)
     }
 
-    /// `Request-Timeout-Ms`, in whole milliseconds.
+    /// Sets `Request-Timeout-Ms`, rounded down to whole milliseconds.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self.headers.retain(|(name, _)| name != "Request-Timeout-Ms");
@@ -102,12 +102,12 @@ impl Call {
     }
 }
 
-/// Why there is no answer, and whether the request may have had an effect.
+/// The reason why no response arrived, which determines whether the request may have had an effect.
 #[derive(Debug)]
 pub enum NoAnswer {
-    /// The node was never reached: nothing happened.
+    /// The node was never reached, so the request had no effect.
     NotSent(reqwest::Error),
-    /// The connection broke or nothing came in time: it may have happened.
+    /// The connection broke or timed out, so the request may have had an effect.
     Unknown(reqwest::Error),
 }
 
@@ -129,13 +129,13 @@ impl fmt::Display for NoAnswer {
 
 impl std::error::Error for NoAnswer {}
 
-/// A whole answer.
+/// A complete HTTP response.
 #[derive(Debug, Clone)]
 pub struct Answer {
     pub status: u16,
     pub headers: HeaderMap,
     pub body: Vec<u8>,
-    /// From before the request was sent until the body had arrived.
+    /// The time from before the request was sent until the body had arrived.
     pub took: Duration,
 }
 
@@ -148,7 +148,7 @@ impl Answer {
         serde_json::from_slice(&self.body).with_context(|| format!("not JSON: {self}"))
     }
 
-    /// `X-Quorate-Position`: the state that this answer reflects.
+    /// Returns `X-Quorate-Position`, which identifies the state that this response reflects.
     pub fn position(&self) -> Result<String> {
         let position = self
             .header("X-Quorate-Position")
@@ -156,7 +156,7 @@ impl Answer {
         Ok(position.to_owned())
     }
 
-    /// `code` of a problem, empty where there is none.
+    /// Returns the `code` of an error response, or an empty string if there is none.
     pub fn code(&self) -> String {
         let code = self
             .json()
@@ -165,7 +165,7 @@ impl Answer {
         code.unwrap_or_default()
     }
 
-    /// The answer, if its status is this one; else an error that shows it.
+    /// Returns the response if it has this status, and otherwise an error that quotes the response.
     pub fn expect_status(self, status: u16) -> Result<Self> {
         anyhow::ensure!(self.status == status, "expected status {status}, got {self}");
         Ok(self)
@@ -180,7 +180,7 @@ impl fmt::Display for Answer {
     }
 }
 
-/// Connections to all nodes, shared by all calls of a test.
+/// A connection pool for all nodes, shared by all calls of a test.
 #[derive(Debug, Clone)]
 pub struct Http {
     client: reqwest::Client,
@@ -191,7 +191,7 @@ impl Http {
         Self::trusting(None)
     }
 
-    /// For nodes with certificates of this authority, a PEM file.
+    /// Creates a client that trusts the certificate authority in this PEM file.
     pub fn trusting(authority: Option<&Path>) -> Result<Self> {
         let authorities = match authority {
             Some(file) => vec![reqwest::Certificate::from_pem(&std::fs::read(file)?)?],
@@ -199,19 +199,20 @@ impl Http {
         };
         let client = reqwest::Client::builder()
             .tls_certs_only(authorities)
-            // One request at a time on a connection, as without TLS.
+            // Send one request at a time per connection, the same as without TLS.
             .http1_only()
-            // The nodes are on loopback, whatever proxy the environment names.
+            // The nodes are local, so ignore any proxy that the environment sets.
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT)
-            // A killed node's connections are found dead on use; fewer of them make fewer unknown outcomes.
+            // A connection to a killed node fails only when it is used. Fewer idle connections mean fewer unknown
+            // outcomes.
             .pool_idle_timeout(Duration::from_secs(5))
             .build()?;
         Ok(Self { client })
     }
 
-    /// Sends the call to the node at `url` and waits for the whole answer.
+    /// Sends the call to the node at `url` and waits for the whole response.
     pub async fn send(&self, url: &str, call: Call) -> Result<Answer, NoAnswer> {
         let limit = call.timeout + GRACE;
         let sent = Instant::now();
@@ -226,7 +227,7 @@ impl Http {
         })
     }
 
-    /// Sends the call and hands out the response before its body has ended.
+    /// Sends the call and returns the response without waiting for its body.
     pub(crate) async fn open(&self, url: &str, call: Call) -> Result<reqwest::Response, NoAnswer> {
         self.request(url, call).send().await.map_err(no_answer)
     }

@@ -1,7 +1,7 @@
-//! What an IRC log says, line by line, read apart from the product's own importer.
+//! Parses an IRC log, independently of the product's importer.
 //!
-//! `[HH:MM] <nick> text` is a text, `[HH:MM]  * nick action` an action, anything else a line of
-//! the system from `root`. Bytes that are not UTF-8 are replaced.
+//! `[HH:MM] <nick> text` is a text message, and `[HH:MM]  * nick action` is an action. Any other line is a system
+//! message from `root`. Invalid UTF-8 is replaced.
 
 /// One line of a log, as the room must show it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -9,11 +9,11 @@ pub struct Line {
     pub kind: &'static str,
     pub sender: String,
     pub text: String,
-    /// Minutes since midnight as the line says, where it says any.
+    /// The line's timestamp in minutes since midnight, if it has one.
     pub clock: Option<u32>,
 }
 
-/// All lines of a log. The end of the file ends a line; it does not begin another.
+/// Parses all lines of a log. A final newline is optional and does not start another line.
 pub fn parse(log: &[u8]) -> Vec<Line> {
     let text = String::from_utf8_lossy(log);
     let text = text.strip_suffix('\n').unwrap_or(&text);
@@ -33,7 +33,7 @@ fn line(whole: &str) -> Line {
     })
 }
 
-/// A text or an action, if the line is one.
+/// Parses a text message or an action. Returns `None` for any other line.
 fn spoken(whole: &str) -> Option<Line> {
     let (stamp, rest) = whole.split_once("] ")?;
     let (hours, minutes) = stamp.strip_prefix('[')?.split_once(':')?;
@@ -67,8 +67,8 @@ fn two_digits(digits: &str, below: u32) -> Option<u32> {
     digits.parse().ok().filter(|number| whole && *number < below)
 }
 
-/// For each line that shows a clock, the minutes since the midnight before the first line. A clock
-/// that steps back by at most twelve hours has passed noon, by more midnight.
+/// Returns each line's time, if it has one, in minutes since the midnight before the first line. A timestamp that goes
+/// back by at most twelve hours is taken to have passed noon, and one that goes back further to have passed midnight.
 pub fn minutes(lines: &[Line]) -> Vec<Option<u32>> {
     let (mut passed, mut before) = (0, None);
     let mut of = |line: &Line| {

@@ -1,13 +1,12 @@
 //! Black-box tests of Quorate: real `quorate` processes, real sockets, real disks, real faults.
 //!
-//! This crate deliberately knows no other crate of the project. It speaks the documented contract
-//! (docs/API.md) with its own wire code and judges answers with its own models, so that a mistake
-//! in a shared type cannot hide on both sides.
+//! This crate deliberately depends on no other crate of the project. It uses the documented API (docs/API.md) through
+//! its own protocol code, and checks responses against its own models. So a mistake in a shared type cannot cancel
+//! itself out.
 //!
-//! Start reading at [`cluster::Cluster`], which starts, breaks and mends a cluster; then
-//! [`workload`] and [`load`], which write and read while that happens and keep a [`history`]; then
-//! [`checker`], which decides whether the history was allowed. The tests themselves are in
-//! `tests/process`.
+//! Start reading at [`cluster::Cluster`], which starts, breaks and repairs a cluster. [`workload`] and [`load`] write
+//! and read meanwhile, and record a [`history`]. [`checker`] decides whether that history is valid. The tests
+//! themselves are in `tests/process`.
 
 pub mod checker;
 pub mod cli;
@@ -29,7 +28,7 @@ pub mod wait;
 pub mod workload;
 pub mod workloads;
 
-/// Whether `make test-long` runs the tests. It has time for larger inputs.
+/// Returns whether the tests run under `make test-long`, which has time for larger inputs.
 pub fn is_long_run() -> bool {
     std::env::var_os("QUORATE_TEST_LONG").is_some()
 }

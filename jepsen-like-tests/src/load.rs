@@ -9,12 +9,12 @@ use tokio::task::JoinSet;
 
 use crate::workload::{Chat, Sent};
 
-/// A write that no node answers in this time is given up, its outcome unknown.
+/// The time-out of each read and write. A write that times out has an unknown outcome.
 const SEND_TIMEOUT: Duration = Duration::from_secs(2);
-/// After an answer that says "not now", so that a cluster without a leader is not flooded.
+/// The delay after a failed request, so that a cluster without a leader is not flooded.
 const BACK_OFF: Duration = Duration::from_millis(10);
 
-/// Clients at work until they are stopped.
+/// A set of clients that run until they are stopped.
 #[derive(Debug)]
 pub struct Load {
     stop: Arc<AtomicBool>,
@@ -22,13 +22,13 @@ pub struct Load {
 }
 
 impl Load {
-    /// `writers` clients send without pause and `readers` read without pause, each going from node
-    /// to node and from room to room in turn.
+    /// Starts `writers` clients that send continuously and `readers` clients that read continuously. Each client cycles
+    /// through the nodes and the rooms.
     pub fn start(chat: &Arc<Chat>, nodes: &[u64], writers: u64, readers: u64) -> Self {
         Self::start_on(chat, Some(nodes), writers, readers)
     }
 
-    /// The same on all nodes that the cluster has at the time, also those that are added later.
+    /// Starts clients that use all current nodes of the cluster, including nodes that are added later.
     pub fn everywhere(chat: &Arc<Chat>, writers: u64, readers: u64) -> Self {
         Self::start_on(chat, None, writers, readers)
     }
@@ -51,7 +51,7 @@ impl Load {
         Self { stop, clients }
     }
 
-    /// Lets every client finish what it has begun.
+    /// Stops the clients and waits until each has finished its current operation.
     pub async fn stop(mut self) -> Result<()> {
         self.stop.store(true, Ordering::Relaxed);
         while let Some(ended) = self.clients.join_next().await {
@@ -63,7 +63,7 @@ impl Load {
 
 struct Client {
     chat: Arc<Chat>,
-    /// None: those that the cluster has.
+    /// The nodes to use, or `None` for all current nodes of the cluster.
     nodes: Option<Vec<u64>>,
     stop: Arc<AtomicBool>,
     turn: usize,
@@ -77,7 +77,7 @@ impl Client {
                 Sent::Committed { .. } => {}
                 Sent::Refused(_) | Sent::NotSent(_) => tokio::time::sleep(BACK_OFF).await,
                 Sent::Unknown(_) => {
-                    // It may still take effect: this process must not be seen to do anything else.
+                    // The write may still take effect, so continue as a new process in the history.
                     process = self.chat.history.new_client();
                     tokio::time::sleep(BACK_OFF).await;
                 }
@@ -95,7 +95,7 @@ impl Client {
         }
     }
 
-    /// The node and room of the next operation; none when it is time to stop.
+    /// Returns the node and room for the next operation, or `None` if the client should stop.
     fn next(&mut self) -> Option<(u64, String)> {
         if self.stop.load(Ordering::Relaxed) {
             return None;

@@ -1,4 +1,4 @@
-//! `torture`: breaks a cluster of real processes while clients use it, and says whether it kept its promises.
+//! `torture` injects faults into a cluster of real processes while clients use it, and checks that its guarantees held.
 
 use std::collections::BTreeMap;
 use std::os::unix::process::CommandExt;
@@ -20,21 +20,21 @@ use quorate_torture::run::{self, Parts};
 use quorate_torture::workloads::{self, CLIENTS, Workload};
 use tokio::sync::watch;
 
-/// The exit code of a command line that makes no sense; clap has the same.
+/// The exit code for an invalid command line, the same as clap's.
 const USAGE: u8 = 2;
-/// Names the binary under test, for this process and for all that it starts.
+/// The environment variable that names the binary under test, for this process and its children.
 const BINARY: &str = "QUORATE_BIN";
 const ALL: &str = "all";
 const NONE: &str = "none";
 
-/// Breaks a cluster of real `quorate` processes while clients use it, and says whether it kept its promises.
+/// Injects faults into a cluster of real `quorate` processes while clients use it, and checks that its guarantees held.
 #[derive(Debug, Parser)]
 #[command(
     version,
-    after_help = "Exit codes: 0 passed, 1 failed, 2 usage, 3 inconclusive (a fault that was asked for \
-could not be made, too little happened, or the history cannot be judged).\n\n\
+    after_help = "Exit codes: 0 passed, 1 failed, 2 usage, 3 inconclusive (a requested fault \
+could not be injected, too little happened, or the history cannot be checked).\n\n\
 Example: torture run --nodes 5 --nemesis all --seconds 300 --seed 7\n\
-Then open report.html in the directory that it names."
+Then open report.html in the output directory."
 )]
 struct Cli {
     #[command(subcommand)]
@@ -43,19 +43,19 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Start a cluster, use it, break it, heal it, and check what it did
+    /// Start a cluster, run clients while injecting faults, heal it, and check the history
     Run(RunArgs),
-    /// Judge a history that was written down before
+    /// Check a previously recorded history
     Check(CheckArgs),
-    /// Write a history in the form that other checkers read (docs/TESTING.md, "Histories")
+    /// Convert a history for other checkers (docs/TESTING.md, "Histories")
     Export(ExportArgs),
-    /// Show the workloads, the faults and the checkers that there are
+    /// List the available workloads, faults and checkers
     List(ListArgs),
 }
 
 #[derive(Debug, Args)]
 struct RunArgs {
-    /// Nodes of the cluster, 3 or 5
+    /// Number of nodes in the cluster: 3 or 5
     #[arg(long, default_value = "3", value_parser = nodes)]
     nodes: u64,
     /// Workloads, separated by commas, or `all`; `torture list` shows them
@@ -64,45 +64,45 @@ struct RunArgs {
     /// Kinds of faults, separated by commas, or `all`, or `none`; `torture list` shows them
     #[arg(long, value_delimiter = ',', default_value = ALL)]
     nemesis: Vec<String>,
-    /// How long clients work; healing, reading everything back and checking come on top
+    /// How long the clients run. Healing, the final reads and checking take additional time
     #[arg(long, default_value_t = SECONDS, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
-    /// Decides which faults are drawn and what clients send; by default another one each time
+    /// Seed that decides which faults occur and what clients send; random by default
     #[arg(long)]
     seed: Option<u64>,
-    /// Clients of each of the workloads append, sends and batches; the others have as many as they need
+    /// Number of clients in each of the workloads append, sends and batches; the other workloads have a fixed number
     #[arg(long, default_value_t = CLIENTS, value_parser = clap::value_parser!(u64).range(1..))]
     clients: u64,
-    /// How many faults may overlap; rounds in which each is alone come in between
+    /// Maximum number of simultaneous faults. Rounds of overlapping faults alternate with rounds of single faults
     #[arg(long, default_value_t = FAULTS_AT_ONCE)]
     faults_at_once: usize,
-    /// From one fault to the next, on average
+    /// Average time between two faults
     #[arg(long, value_name = "MILLISECONDS", default_value_t = EVERY_MS, value_parser = clap::value_parser!(u64).range(1..))]
     every_ms: u64,
     /// Encrypt all connections, between nodes and with clients
     #[arg(long)]
     tls: bool,
-    /// Where history.jsonl, report.html, result.json and the nodes' logs go; by default a new directory in
+    /// Directory for history.jsonl, report.html, result.json and the nodes' logs; by default a new directory in
     /// torture-runs
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
-    /// The `quorate` to break; by default the one that was built beside this program, or $QUORATE_BIN
+    /// The `quorate` binary to test; by default $QUORATE_BIN, or else the one that was built next to this program
     #[arg(long, value_name = "PATH")]
     binary: Option<PathBuf>,
 }
 
-/// With an even number a majority is larger and no more failures are tolerated.
+/// Parses `--nodes`. An even number would need a larger majority without tolerating more failures.
 fn nodes(text: &str) -> Result<u64, String> {
     match text {
         "3" => Ok(3),
         "5" => Ok(5),
-        _ => Err("3 or 5 nodes".to_owned()),
+        _ => Err("must be 3 or 5".to_owned()),
     }
 }
 
 #[derive(Debug, Args)]
 struct CheckArgs {
-    /// A history.jsonl
+    /// The history.jsonl file of a run
     history: PathBuf,
     /// Checkers, separated by commas; by default all of them
     #[arg(long, value_delimiter = ',', default_value = ALL)]
@@ -111,27 +111,27 @@ struct CheckArgs {
 
 #[derive(Debug, Args)]
 struct ExportArgs {
-    /// A history.jsonl
+    /// The history.jsonl file of a run
     history: PathBuf,
     #[arg(long, value_enum)]
     format: Format,
-    /// Only what was done to this room, register or lock
+    /// Export only the operations on this room, register or lock
     #[arg(long)]
     key: Option<String>,
 }
 
 #[derive(Debug, Args)]
 struct ListArgs {
-    /// Start three nodes for a moment, as a run would, and say which faults cannot be made here
+    /// Briefly start three nodes, as a run would, and show which faults cannot be injected on this machine
     #[arg(long)]
     here: bool,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Format {
-    /// One map a line, for Jepsen's checkers and Knossos
+    /// One map per line, for Jepsen's checkers and Knossos
     Edn,
-    /// One event a line, for the event API of Porcupine (Go)
+    /// One event per line, for the event API of Porcupine (Go)
     Porcupine,
 }
 
@@ -145,7 +145,7 @@ fn main() -> ExitCode {
     };
     match done {
         Ok(code) => ExitCode::from(code),
-        // Whoever reads the output has seen enough.
+        // The reader closed the pipe, as `head` does. That is not a failure.
         Err(error) if is_broken_pipe(&error) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error:#}");
@@ -160,14 +160,14 @@ fn main() -> ExitCode {
 
 fn is_broken_pipe(error: &anyhow::Error) -> bool {
     let kind = error.downcast_ref::<std::io::Error>().map(std::io::Error::kind);
-    // Through serde_json it is an error of another type.
+    // serde_json wraps IO errors in its own error type.
     let inner = error
         .downcast_ref::<serde_json::Error>()
         .and_then(serde_json::Error::io_error_kind);
     kind.or(inner) == Some(std::io::ErrorKind::BrokenPipe)
 }
 
-/// What was asked for makes no sense.
+/// An error for invalid command-line arguments.
 #[derive(Debug)]
 struct Usage(String);
 
@@ -189,7 +189,7 @@ fn run_command(args: RunArgs) -> Result<u8> {
     if workloads.is_empty() {
         bail!(Usage("a run without a workload has nothing to check".to_owned()));
     }
-    // Before there are threads, and before anything is made: the process starts again inside.
+    // Isolation re-executes this process, so do it before starting threads or creating files.
     let isolation = if faults.is_empty() { None } else { isolate() };
     let out = folder(args.out, seed)?;
     let settings = Settings {
@@ -250,47 +250,47 @@ async fn run_settings(
     Ok(outcome.conclusion.exit_code())
 }
 
-/// The first Ctrl-C ends the run early, the second one at once: then this returns.
+/// Handles Ctrl-C. The first one stops the run early. The second one makes this function return, which aborts the run.
 async fn interrupts(stop: watch::Sender<bool>) {
     for _ in 0..2 {
         if tokio::signal::ctrl_c().await.is_err() {
-            // Without a handler the signal ends the process, as everywhere.
+            // If no handler can be installed, the signal terminates the process as usual.
             std::future::pending::<()>().await;
         }
         if !stop.send_replace(true) {
-            eprintln!("interrupted: healing, reading back and checking; once more gives up");
+            eprintln!("interrupted: healing, reading back and checking; press Ctrl-C again to abort");
         }
     }
 }
 
-/// Namespaces and disks of this run's own, where that is permitted.
+/// Gives this run its own namespaces and disks. Returns `None` if the machine does not permit that.
 fn isolate() -> Option<Isolation> {
     let isolation = isolation::enter();
     isolation
-        .inspect_err(|error| eprintln!("without namespaces and disks of its own: {error:#}"))
+        .inspect_err(|error| eprintln!("running without private namespaces and disks: {error:#}"))
         .ok()
 }
 
-/// Starts this program again with the binary in its environment, where everything looks for it.
+/// Re-executes this program with `QUORATE_BIN` set, because the rest of the harness reads the path from there.
 fn name_binary(binary: &Path) -> Result<()> {
     let binary = match binary.canonicalize() {
         Ok(binary) if binary.is_file() => binary,
-        _ => bail!(Usage(format!("{} is no file", binary.display()))),
+        _ => bail!(Usage(format!("{} is not a file", binary.display()))),
     };
     if std::env::var_os(BINARY).is_some_and(|named| named == binary.as_os_str()) {
         return Ok(());
     }
     let mut again = std::process::Command::new(std::env::current_exe()?);
     again.args(std::env::args_os().skip(1)).env(BINARY, binary);
-    // It returns only when it could not be done.
-    Err(again.exec()).context("failed to start again")
+    // `exec` returns only if it fails.
+    Err(again.exec()).context("failed to re-execute this program")
 }
 
-/// A directory for what the run leaves behind.
+/// Creates the run's output directory and returns its path.
 fn folder(named: Option<PathBuf>, seed: u64) -> Result<PathBuf> {
     let out = match named {
         Some(out) if out.join("history.jsonl").exists() => {
-            bail!(Usage(format!("{} holds a run already", out.display())))
+            bail!(Usage(format!("{} already contains a run", out.display())))
         }
         Some(out) => out,
         None => {
@@ -299,14 +299,14 @@ fn folder(named: Option<PathBuf>, seed: u64) -> Result<PathBuf> {
                 _ => format!("torture-runs/seed-{seed}-{number}"),
             });
             let mut free = names.map(PathBuf::from).filter(|out| !out.exists());
-            free.next().expect("there is no end of numbers")
+            free.next().expect("the range is unbounded")
         }
     };
-    std::fs::create_dir_all(&out).with_context(|| format!("failed to make {}", out.display()))?;
+    std::fs::create_dir_all(&out).with_context(|| format!("failed to create {}", out.display()))?;
     Ok(out)
 }
 
-/// Those with these names, in the order of the list.
+/// Returns the items of `all` that `names` selects, in the order of `all`.
 fn chosen<T>(names: &[String], all: Vec<T>, name_of: impl Fn(&T) -> &'static str, what: &str) -> Result<Vec<T>> {
     match names {
         [all_of_them] if all_of_them == ALL => return Ok(all),
@@ -316,7 +316,7 @@ fn chosen<T>(names: &[String], all: Vec<T>, name_of: impl Fn(&T) -> &'static str
     let known: Vec<&str> = all.iter().map(&name_of).collect();
     if let Some(unknown) = names.iter().find(|name| !known.contains(&name.as_str())) {
         bail!(Usage(format!(
-            "there is no {what} {unknown:?}; there are: {}",
+            "unknown {what} {unknown:?}; choose from: {}",
             known.join(", ")
         )));
     }
@@ -326,7 +326,7 @@ fn chosen<T>(names: &[String], all: Vec<T>, name_of: impl Fn(&T) -> &'static str
         .collect())
 }
 
-/// Controls only by their names.
+/// Returns the selected workloads. Control workloads must be named explicitly: `all` does not include them.
 fn chosen_workloads(names: &[String]) -> Result<Vec<Box<dyn Workload>>> {
     let mut known = workloads::all();
     if names != [ALL] {
@@ -348,7 +348,7 @@ fn check(args: &CheckArgs) -> Result<u8> {
         .filter(|verdict| verdict.judgement.violations_total > 0)
         .count();
     let unjudged = verdicts.iter().filter(|verdict| verdict.error.is_some()).count();
-    // A history of some workloads has nothing for the checkers of the others.
+    // If a run used only some workloads, the checkers of the other workloads have nothing to check.
     let idle = verdicts.iter().filter(|verdict| verdict.judged() == 0).count();
     let vacuous = if named { idle > 0 } else { idle == verdicts.len() };
     let conclusion = Conclusion::of(violations, unjudged + usize::from(vacuous));
@@ -398,7 +398,7 @@ fn list(here: bool) -> Result<u8> {
     Ok(0)
 }
 
-/// The kinds of faults that cannot be made on this machine, and why: that depends on what a cluster can have here.
+/// Returns the fault kinds that cannot be injected on this machine, with the reasons. Starts a cluster to find out.
 async fn refused_here(isolation: Option<Isolation>) -> Result<BTreeMap<&'static str, String>> {
     let cluster = Cluster::options().for_faults(isolation).named_peers().start().await?;
     let refused = nemesis::all()

@@ -1,4 +1,5 @@
-//! What examples measure beside their answers: memory, disk, the lines that rooms are made of, and where all this was.
+//! Helpers for the measuring examples: memory, disk and CPU use, sample chat lines, and a description of the machine
+//! and commit.
 
 use std::collections::HashSet;
 use std::fs;
@@ -14,7 +15,7 @@ use crate::http::Call;
 use crate::wait::eventually;
 
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
-/// What a snapshot on demand leaves of the log, at most.
+/// The maximum size of the Raft log after a requested snapshot.
 const KEPT_BYTES: f64 = 17e6;
 
 /// Waits until every node has applied what the leader has.
@@ -26,13 +27,13 @@ pub async fn settle(cluster: &Cluster) -> Result<()> {
             .timeout(Duration::from_secs(60));
         cluster.expect(id, call, 200).await?;
     }
-    // Memory and sizes are measured by each node once a second.
+    // Each node updates its memory and size metrics once a second.
     tokio::time::sleep(Duration::from_millis(2500)).await;
     Ok(())
 }
 
-/// Waits until no node compacts its state any more: its files have not changed for some seconds. What is measured before is
-/// in part the price of what was sent before.
+/// Waits until compaction has finished on all nodes, which is when the size of their state has not changed for five
+/// seconds. An earlier measurement would include the cost of compacting earlier writes.
 pub async fn compacted(cluster: &Cluster) -> Result<()> {
     const UNCHANGED: Duration = Duration::from_secs(5);
     const TIMEOUT: Duration = Duration::from_secs(300);
@@ -45,7 +46,7 @@ pub async fn compacted(cluster: &Cluster) -> Result<()> {
     while since.elapsed() < UNCHANGED {
         ensure!(
             begun.elapsed() < TIMEOUT,
-            "compactions go on after {} s",
+            "compactions are still running after {} s",
             TIMEOUT.as_secs()
         );
         tokio::time::sleep(Duration::from_millis(500)).await;
@@ -57,7 +58,7 @@ pub async fn compacted(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Bytes of memory of each node.
+/// Returns the resident memory of each node, in bytes.
 pub async fn memory(cluster: &Cluster) -> Result<Vec<f64>> {
     tokio::time::sleep(Duration::from_millis(2500)).await;
     let mut bytes = Vec::new();
@@ -67,14 +68,14 @@ pub async fn memory(cluster: &Cluster) -> Result<Vec<f64>> {
     Ok(bytes)
 }
 
-/// Seconds that the nodes have computed.
+/// Returns the total CPU time of all nodes, in seconds.
 pub fn cpu(cluster: &Cluster) -> Result<f64> {
     const TICKS: f64 = 100.0;
     let mut seconds = 0.0;
     for id in cluster.ids() {
-        let pid = cluster.node(id).process().id().context("the node runs")?;
+        let pid = cluster.node(id).process().id().context("the node was never started")?;
         let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
-        let (_, fields) = stat.rsplit_once(')').context("no process is named")?;
+        let (_, fields) = stat.rsplit_once(')').context("no process name in /proc/PID/stat")?;
         for ticks in fields.split_whitespace().skip(11).take(2) {
             seconds += ticks.parse::<f64>()? / TICKS;
         }
@@ -82,18 +83,18 @@ pub fn cpu(cluster: &Cluster) -> Result<f64> {
     Ok(seconds)
 }
 
-/// Millions of bytes.
+/// Formats bytes as megabytes (10^6 bytes).
 pub fn mb(bytes: f64) -> String {
     format!("{:.1} MB", bytes / 1e6)
 }
 
-/// Prints a line for each node.
+/// Prints a table of each node's memory and disk use.
 pub async fn sizes(cluster: &Cluster) -> Result<()> {
     println!("| node | memory | log on disk | state on disk | snapshot on disk |\n|---|---|---|---|---|");
     for (id, now) in cluster.ids().into_iter().zip(memory(cluster).await?) {
         let node = cluster.node(id);
         let mut seen = HashSet::new();
-        // In this order: a snapshot's own files are those that the state does not have.
+        // The order matters: files that the snapshot shares with the state are counted for the state.
         let [log, state, snapshot] =
             ["log", "state", "tmp"].map(|name| on_disk(&node.data().join(name), &mut seen) as f64);
         println!(
@@ -107,12 +108,12 @@ pub async fn sizes(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Bytes that the files below take of the disk; one that has several names counts where it is met first.
+/// Returns the disk space of all files under `folder`, in bytes. A hard-linked file counts only once, using `seen`.
 pub fn on_disk(folder: &Path, seen: &mut HashSet<(u64, u64)>) -> u64 {
     let Ok(entries) = fs::read_dir(folder) else { return 0 };
     let mut bytes = 0;
     for entry in entries.flatten() {
-        // A file may go while it is looked at.
+        // The file may have been deleted since the directory was listed.
         let Ok(data) = entry.metadata() else { continue };
         if data.is_dir() {
             bytes += on_disk(&entry.path(), seen);
@@ -123,7 +124,7 @@ pub fn on_disk(folder: &Path, seen: &mut HashSet<(u64, u64)>) -> u64 {
     bytes
 }
 
-/// Has every node take a snapshot and purge its log. False: this build cannot.
+/// Makes every node take a snapshot and purge its log. Returns `false` if this build does not support that.
 pub async fn snapshots(cluster: &Cluster) -> Result<bool> {
     for id in cluster.ids() {
         let before = cluster.metric(id, "quorate_log_retained_bytes").await;
@@ -139,7 +140,7 @@ pub async fn snapshots(cluster: &Cluster) -> Result<bool> {
                 .metric(id, "quorate_log_retained_bytes")
                 .await
                 .map_err(|error| error.to_string())?;
-            // So much stays in any case.
+            // A purge may leave up to `KEPT_BYTES`, however small the log was.
             if now < (before / 2.0).max(KEPT_BYTES) {
                 Ok(())
             } else {
@@ -152,8 +153,8 @@ pub async fn snapshots(cluster: &Cluster) -> Result<bool> {
     Ok(true)
 }
 
-/// Lines of chat, and where they are from: all `*.raw.txt` of the folder that QUORATE_TEST_LOGS names, else an invented
-/// conversation.
+/// Returns chat lines and a description of their source. They come from the `*.raw.txt` files in the folder
+/// QUORATE_TEST_LOGS if that is set, and are generated otherwise.
 pub fn lines() -> Result<(Vec<Vec<u8>>, &'static str)> {
     Ok(match std::env::var_os("QUORATE_TEST_LOGS") {
         Some(folder) => (real_lines(Path::new(&folder))?, "real logs, repeated"),
@@ -184,7 +185,7 @@ fn invented_lines() -> Vec<Vec<u8>> {
     (0..20_000).map(line).collect()
 }
 
-/// The commit that is checked out.
+/// Returns the checked-out commit, with a note if there are uncommitted changes.
 pub fn commit() -> String {
     let git = |args: &[&str]| {
         let output = Command::new("git")
@@ -206,7 +207,7 @@ pub fn commit() -> String {
     }
 }
 
-/// Cores, processor, kernel, and how busy it is.
+/// Describes the machine: cores, processor, kernel and load average.
 pub fn machine() -> Result<String> {
     let cores = std::thread::available_parallelism()?;
     let cpus = fs::read_to_string("/proc/cpuinfo")?;

@@ -1,4 +1,4 @@
-//! Bytes on a socket, for requests that no HTTP library would send.
+//! Sends raw bytes over a socket, for requests that no HTTP library would send.
 
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
@@ -7,17 +7,17 @@ use anyhow::{Context, Result};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// What came back on the connection.
+/// The bytes that the node sent back.
 #[derive(Debug, Clone)]
 pub struct RawAnswer {
     pub bytes: Vec<u8>,
-    /// The node closed the connection (rather than the test giving up).
+    /// Whether the node closed the connection before the time-out.
     pub closed: bool,
     pub took: Duration,
 }
 
 impl RawAnswer {
-    /// The status of the first answer, if there is one.
+    /// Returns the status of the first response, if there is one.
     pub fn status(&self) -> Option<u16> {
         let line = self.bytes.split(|byte| *byte == b'\r').next()?;
         let text = std::str::from_utf8(line).ok()?;
@@ -29,7 +29,7 @@ impl RawAnswer {
     }
 }
 
-/// Writes the bytes and reads until the node closes the connection, at most `within`.
+/// Sends the bytes, then reads until the node closes the connection or `within` has passed.
 ///
 /// A node may answer and close before it has read everything; a write that fails for that reason
 /// is not an error.
@@ -43,7 +43,7 @@ pub async fn exchange(node: SocketAddr, request: &[u8], within: Duration) -> Res
     let both = async {
         let write = async {
             let written = to_node.write_all(request).await;
-            // The other half goes on reading, whether or not all was taken.
+            // Keep reading even if the write failed.
             drop(written);
         };
         let read = async { while from_node.read_buf(&mut bytes).await.is_ok_and(|read| read > 0) {} };

@@ -13,7 +13,7 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, JoinSet};
 
-/// Listens until it is dropped.
+/// An HTTP server that listens until it is dropped.
 #[derive(Debug)]
 pub struct Receiver {
     url: String,
@@ -21,7 +21,8 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// On a free port of `address`. `answer` sees each request that has arrived whole.
+    /// Starts the server on a free port of `address`. Calls `answer` with each complete request to get the response
+    /// status.
     pub async fn start(
         address: IpAddr,
         answer: impl Fn(Request<Bytes>) -> StatusCode + Send + Sync + 'static,

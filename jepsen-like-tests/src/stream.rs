@@ -1,4 +1,4 @@
-//! Server-Sent Events, read as the standard says: fields until an empty line, comments skipped.
+//! Reads Server-Sent Events as the standard defines them: an empty line ends an event, and comments are skipped.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::http::{Answer, Call, Http};
 
-/// How long a node may take to begin a stream.
+/// The time-out for opening a stream.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One event as it was sent.
@@ -26,7 +26,7 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Opens the stream, or hands back the answer that refused it.
+    /// Opens the stream. If the node refuses, returns its response as the inner error.
     pub async fn open(http: &Http, url: &str, call: Call) -> Result<Result<Self, Answer>> {
         let opened = tokio::time::timeout(OPEN_TIMEOUT, http.open(url, call)).await;
         let response = opened.context("the stream did not begin in time")??;
@@ -46,7 +46,7 @@ impl Stream {
         }))
     }
 
-    /// The next event, at most `within` from now; none when the node ended the stream.
+    /// Waits up to `within` for the next event. Returns `None` if the node ended the stream.
     pub async fn next(&mut self, within: Duration) -> Result<Option<Event>> {
         let arrival = async {
             loop {
@@ -65,7 +65,7 @@ impl Stream {
         }
     }
 
-    /// The next event of this name; others are passed over.
+    /// Waits for the next event with this name, skipping all others.
     pub async fn next_named(&mut self, name: &str, within: Duration) -> Result<Option<Event>> {
         loop {
             match self.next(within).await? {
@@ -76,7 +76,7 @@ impl Stream {
     }
 }
 
-/// Bytes that have arrived and are not yet an event.
+/// Received bytes that have not been parsed into events yet.
 #[derive(Debug, Default)]
 struct Frames {
     bytes: Vec<u8>,
@@ -87,7 +87,7 @@ impl Frames {
         self.bytes.extend_from_slice(chunk);
     }
 
-    /// The first whole event, if one has arrived. A frame without data is a comment: none.
+    /// Returns the next complete event, if one has arrived. Skips frames without data, such as comments.
     fn next(&mut self) -> Result<Option<Event>> {
         while let Some(end) = self.bytes.windows(2).position(|pair| pair == b"\n\n") {
             let frame: Vec<u8> = self.bytes.drain(..end + 2).collect();
@@ -108,7 +108,7 @@ fn parse(frame: &str) -> Result<Option<Event>> {
             "event" => name = Some(value.to_owned()),
             "id" => id = Some(value.to_owned()),
             "data" => data.push(value),
-            // An empty field is a comment; others are ignored, as the standard says.
+            // A line with an empty field name is a comment. The standard says to ignore other fields too.
             _ => {}
         }
     }

@@ -1,4 +1,4 @@
-//! Files for tests: their bytes follow from a name, so that anybody can tell whether a copy is whole.
+//! Generates test files. A file's bytes are derived from its name, so any test can verify a copy.
 
 use std::path::{Path, PathBuf};
 
@@ -27,7 +27,7 @@ pub fn download(id: &str) -> Call {
     Call::get(format!("/v1/files/{id}"))
 }
 
-/// Where a data directory keeps these bytes, as the manual for operators says.
+/// Returns the path of the file with these bytes in a data directory, as the operations manual documents it.
 pub fn path(data: &Path, bytes: &[u8]) -> PathBuf {
     let digest = sha256(bytes);
     data.join(format!("files/{}/{digest}.file", &digest[..2]))

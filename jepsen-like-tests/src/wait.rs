@@ -1,16 +1,16 @@
-//! Waiting for a condition instead of sleeping for luck.
+//! Waits for a condition instead of sleeping for a fixed time.
 
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-/// How often a condition is looked at: short against an election, long against one request.
+/// The polling interval. It is short compared with an election, and long compared with one request.
 const POLL: Duration = Duration::from_millis(10);
 
-/// Looks until `probe` answers `Ok`, at most `within`; then fails and says why the last look did.
+/// Polls until `probe` returns `Ok`. After `within`, fails with the probe's last error.
 ///
-/// The error of the probe is a reason for people, for example "node 2 answers 503".
+/// The probe's error should be a readable reason, for example "node 2 answers 503".
 pub async fn eventually<T, E: Display>(
     what: &str,
     within: Duration,
@@ -25,8 +25,8 @@ pub async fn eventually<T, E: Display>(
     }
 }
 
-/// The same for a loop that is written out, where a future must be `Send`, as those of async closures are not
-/// for all lifetimes.
+/// A deadline for a hand-written polling loop. Use it instead of `eventually` where the future must be `Send`, because
+/// the futures of async closures are not `Send` for all lifetimes.
 #[derive(Debug)]
 pub struct Patience<'a> {
     what: &'a str,
@@ -43,10 +43,11 @@ impl<'a> Patience<'a> {
         }
     }
 
-    /// Returns when it is time to look again; an error, with the reason why the last look failed, when time is up.
+    /// Sleeps until the next poll. If the deadline has passed, fails with `reason`, which says why the last poll
+    /// failed.
     pub async fn again(&self, reason: impl Display) -> Result<()> {
         if Instant::now() >= self.end {
-            bail!("{}: not within {:?}; at last: {reason}", self.what, self.within);
+            bail!("{}: not within {:?}; last result: {reason}", self.what, self.within);
         }
         tokio::time::sleep(POLL).await;
         Ok(())
@@ -60,23 +61,26 @@ mod tests {
     #[tokio::test]
     async fn the_last_reason_is_told_when_time_is_up() {
         let mut looks = 0;
-        let failed = eventually("three looks", Duration::from_millis(1), async || {
+        let failed = eventually("three polls", Duration::from_millis(1), async || {
             looks += 1;
-            Err::<(), _>(format!("look {looks}"))
+            Err::<(), _>(format!("poll {looks}"))
         })
         .await;
         let text = failed.expect_err("the probe never succeeds").to_string();
-        assert!(text.starts_with("three looks: not within 1ms; at last: look"), "{text}");
+        assert!(
+            text.starts_with("three polls: not within 1ms; last result: poll"),
+            "{text}"
+        );
     }
 
     #[tokio::test]
     async fn the_first_success_ends_the_waiting() {
         let mut looks = 0;
-        let value = eventually("third look", Duration::from_secs(60), async || {
+        let value = eventually("third poll", Duration::from_secs(60), async || {
             looks += 1;
             if looks == 3 { Ok(looks) } else { Err("too early") }
         })
         .await;
-        assert_eq!(value.expect("the third look succeeds"), 3);
+        assert_eq!(value.expect("the third poll succeeds"), 3);
     }
 }

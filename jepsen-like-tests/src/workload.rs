@@ -1,5 +1,5 @@
-//! What clients do to rooms while a test breaks things, one operation at a time, with the history kept.
-//! [`crate::load`] does it without pause.
+//! Sends and reads messages one operation at a time while a test injects faults, and records the history.
+//! [`crate::load`] runs these operations continuously.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,27 +16,27 @@ use crate::history::{DRAIN, Entry, History, Kind, Process, READ, SEND};
 use crate::http::{Answer, Call, NoAnswer, encoded};
 use crate::wait::eventually;
 
-/// Messages in a page of a read under load; drains take the most the contract allows.
+/// The page size of a read under load. Drains use `DRAIN_PAGE`, the API's maximum.
 const PAGE: u64 = 20;
 const DRAIN_PAGE: u64 = 500;
-/// From the end of the faults until every node shows the same rooms.
+/// The time-out for a node to catch up and serve the final reads after the faults.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A cluster, the rooms in use, and what has been asked and answered.
+/// A cluster, the rooms in use, and the history of operations on them.
 #[derive(Debug)]
 pub struct Chat {
     pub cluster: Arc<Cluster>,
     pub history: History,
     pub(crate) rooms: Vec<String>,
-    /// Makes every text unique.
+    /// A counter that makes every text unique.
     texts: AtomicU64,
     acknowledged: AtomicU64,
-    /// When each acknowledgement arrived, for the longest gap. Held for one push.
+    /// The time of each acknowledgement, for computing the longest gap. Locked only briefly.
     acknowledged_at: Mutex<Vec<Instant>>,
     reads: AtomicU64,
 }
 
-/// How one send ended.
+/// The outcome of sending one message.
 #[derive(Debug)]
 pub enum Sent {
     Committed {
@@ -52,7 +52,7 @@ pub enum Sent {
 }
 
 impl Chat {
-    /// Makes the rooms and a chat over them.
+    /// Creates the rooms and starts a history.
     pub async fn begin(cluster: Arc<Cluster>, rooms: &[&str]) -> Result<Arc<Self>> {
         let first = *cluster.ids().first().context("a cluster has nodes")?;
         for room in rooms {
@@ -70,12 +70,12 @@ impl Chat {
         }))
     }
 
-    /// Messages acknowledged so far.
+    /// Returns the number of messages acknowledged so far.
     pub fn acknowledged(&self) -> u64 {
         self.acknowledged.load(Ordering::Relaxed)
     }
 
-    /// Linearizable reads answered so far.
+    /// Returns the number of successful linearizable reads so far.
     pub fn reads(&self) -> u64 {
         self.reads.load(Ordering::Relaxed)
     }
@@ -94,7 +94,7 @@ impl Chat {
         .await
     }
 
-    /// The longest time without an acknowledgement between `from` and the last one.
+    /// Returns the longest time without an acknowledgement between `from` and the last acknowledgement.
     pub fn longest_gap(&self, from: Instant) -> Duration {
         let mut times = self
             .acknowledged_at
@@ -108,7 +108,7 @@ impl Chat {
         gaps.max().unwrap_or_default()
     }
 
-    /// Sends a message with a text of its own to the room through the node, once.
+    /// Sends a message with a unique text to the room through the node, without retrying.
     pub async fn send(&self, process: Process, node: u64, room: &str, timeout: Duration) -> Sent {
         let text = format!("m{}", self.texts.fetch_add(1, Ordering::Relaxed));
         let named = |entry: Entry| Entry {
@@ -164,8 +164,8 @@ impl Chat {
         sent
     }
 
-    /// Reads the newest page of the room on the node, linearizably. An answer without a page, or
-    /// none, says nothing about the room: it is handed back and noted as failed.
+    /// Reads the room's newest page from the node, linearizably, and returns the response. An error response or a
+    /// missing one reveals nothing about the room, so it is recorded as a failure.
     pub async fn read(&self, process: Process, node: u64, room: &str, timeout: Duration) -> Result<Answer, NoAnswer> {
         let named = |entry: Entry| Entry {
             key: Some(room.to_owned()),
@@ -187,8 +187,8 @@ impl Chat {
                 self.history.record(process, Kind::Ok, READ, named(entry));
                 self.reads.fetch_add(1, Ordering::Relaxed);
             }
-            // A page that cannot be read is the test's to see.
-            Some(Err(error)) => panic!("node {node} answers a page that is none: {error:#}"),
+            // A malformed page must fail the test.
+            Some(Err(error)) => panic!("node {node} returned a malformed page: {error:#}"),
             None => {
                 let error = match &answer {
                     Ok(answer) => answer.to_string(),
@@ -208,8 +208,8 @@ impl Chat {
         answer
     }
 
-    /// Reads every room whole from every node, once each has caught up with the others, lets the
-    /// checker judge, and has the nodes compare the hashes of all that they have. Fails on any violation.
+    /// Reads every room completely from every node, once the node has caught up. Then checks the history and makes the
+    /// nodes compare their state hashes. Fails on any violation.
     pub async fn judge(&self) -> Result<Verdict> {
         let nodes = self.cluster.ids();
         let first = *nodes.first().context("a cluster has nodes")?;
@@ -267,7 +267,7 @@ impl Chat {
     }
 }
 
-/// Every message of the room as this node has it, once it reflects the position: (seq, text).
+/// Returns all messages of the room on this node as `(seq, text)`, once the node has reached `position`.
 pub async fn whole_room(cluster: &Cluster, node: u64, room: &str, position: &str) -> Result<Vec<(u64, String)>> {
     let mut entries: Vec<(u64, String)> = Vec::new();
     loop {
@@ -292,13 +292,13 @@ pub async fn whole_room(cluster: &Cluster, node: u64, room: &str, position: &str
     }
 }
 
-/// The path of a room's messages.
+/// Returns the path of a room's messages.
 pub fn messages(room: &str) -> String {
     format!("/v1/rooms/{}/messages", encoded(room))
 }
 
-/// Adds messages of so many bytes in all, give or take a batch, with texts that no compressor makes
-/// much smaller. `seed` is not 0; another one makes other texts.
+/// Adds about `bytes` bytes of messages (rounded down to whole batches) with texts that compress poorly. `seed` selects
+/// the texts and must not be 0.
 pub async fn fill(cluster: &Cluster, via: u64, room: &str, bytes: u64, seed: u64) -> Result<()> {
     const TEXT_BYTES: u64 = 4 << 10;
     const BATCH: u64 = 64;
@@ -306,7 +306,7 @@ pub async fn fill(cluster: &Cluster, via: u64, room: &str, bytes: u64, seed: u64
     let mut text = || {
         let mut text = String::new();
         while (text.len() as u64) < TEXT_BYTES {
-            // Marsaglia's xorshift: the same noise in each run.
+            // Marsaglia's xorshift, so that every run gets the same texts.
             state ^= state << 13;
             state ^= state >> 7;
             state ^= state << 17;
@@ -322,7 +322,7 @@ pub async fn fill(cluster: &Cluster, via: u64, room: &str, bytes: u64, seed: u64
     Ok(())
 }
 
-/// Seqs and texts of a page, and its `last_seq`.
+/// Returns the seqs and texts of a page, and its `last_seq`.
 pub fn page_of(answer: &Answer) -> Result<(Vec<(u64, String)>, u64)> {
     let json = answer.json()?;
     let shown = json
@@ -348,8 +348,8 @@ pub fn page_of(answer: &Answer) -> Result<(Vec<(u64, String)>, u64)> {
     Ok((page, last_seq))
 }
 
-/// What an answer to a write means, by the contract: `outcome` decides, and anything that cannot
-/// be understood may have happened.
+/// Classifies the response to a write. Its `outcome` field decides, as the API documents. A response that cannot be
+/// interpreted counts as an unknown outcome.
 fn sort_out(answer: Result<Answer, NoAnswer>) -> Sent {
     let answer = match answer {
         Ok(answer) => answer,
@@ -368,22 +368,22 @@ fn sort_out(answer: Result<Answer, NoAnswer>) -> Sent {
     }
 }
 
-/// The seqs of a stream or a listing, each exactly once and in order from 1 to `last`.
+/// Checks that `seqs` is exactly 1 to `last`, in order and without duplicates.
 pub fn each_once(seqs: &[u64], last: u64) -> Result<()> {
     let mut seen = HashSet::new();
     for (place, seq) in seqs.iter().enumerate() {
         if !seen.insert(*seq) {
-            bail!("seq {seq} came twice (place {place})");
+            bail!("seq {seq} arrived twice (index {place})");
         }
         ensure!(
             *seq == place as u64 + 1,
-            "expected seq {} at place {place}, got {seq}",
+            "expected seq {} at index {place}, got {seq}",
             place + 1
         );
     }
     ensure!(
         seqs.len() as u64 == last,
-        "{} messages came, {last} were sent",
+        "{} messages arrived, {last} were sent",
         seqs.len()
     );
     Ok(())

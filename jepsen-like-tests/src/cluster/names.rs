@@ -1,5 +1,5 @@
-//! Peers that are known by name, and a name server that can be slow or down. The server is `names.c`, a library that each
-//! node loads; no real name server is asked.
+//! Gives peers host names, and fakes a name server that can be slow or down. The fake is `names.c`, a library that each
+//! node loads. No real name server is queried.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-/// How the name server answers.
+/// The behaviour of the fake name server: it responds after a delay, or is down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NameServer {
     After(Duration),
@@ -37,7 +37,7 @@ impl Names {
         Ok(Self { library, setting })
     }
 
-    /// `NAME=VALUE` for the environment of a node that loads the library.
+    /// Returns the `NAME=VALUE` environment variable that points a node's library at the settings file.
     pub(super) fn variable(&self) -> String {
         format!("QUORATE_TEST_NAME_SERVER={}", self.setting.display())
     }
@@ -52,7 +52,7 @@ impl Names {
             NameServer::After(delay) => delay.as_millis().to_string(),
             NameServer::Down => "-1".to_owned(),
         };
-        // Replaced as a whole, because a node reads it at any moment.
+        // Replace the file atomically, because a node may read it at any moment.
         let new = self.setting.with_extension("new");
         std::fs::write(&new, delay)?;
         Ok(std::fs::rename(new, &self.setting)?)

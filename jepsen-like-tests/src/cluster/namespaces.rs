@@ -1,7 +1,8 @@
-//! The machines of an isolated cluster: for each place of a node a network namespace with an address on a
-//! bridge. Real packets travel between them, so that real packets can be dropped.
+//! Simulates the machines of an isolated cluster. Each node slot gets a network namespace with an address on a bridge.
+//! Real packets travel between the namespaces, so real packets can be dropped.
 //!
-//! A namespace is a place, not a node: a node that takes over the addresses of another moves in there.
+//! A namespace belongs to a slot, not to a node: a node that takes over another node's addresses also takes over its
+//! namespace.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -15,29 +16,30 @@ use nix::sched::{CloneFlags, setns};
 use super::addresses::LINK_PORT;
 use super::command::run;
 
-/// The bridge, at which this process has an address too: clients are on no node's machine.
+/// The name of the bridge. This process has an address on it too, so clients run outside all node namespaces.
 const BRIDGE: &str = "quorate";
-/// In the namespace of a node, links to the node at place n end at this port plus n, where the proxy is.
+/// The base port of the proxies. In a node's namespace, connections to the node in slot n are redirected to this port
+/// plus n.
 const PROXY_PORT: u16 = 8000;
 
 #[derive(Debug)]
 pub(super) struct Namespaces {
-    /// Of clients, on the bridge.
+    /// The clients' address on the bridge.
     outside: IpAddr,
-    /// The addresses of the places that there are. Held to look up or to make one.
+    /// The address of each existing namespace, by slot. Locked to look up or create a namespace.
     places: Mutex<BTreeMap<u64, IpAddr>>,
 }
 
-/// Which packets a place does not let in.
+/// The incoming packets that a namespace drops.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Refused {
     From(IpAddr),
-    /// One of so many, at random, whoever sends it.
+    /// This fraction of all packets, chosen at random, from any sender.
     Share(f64),
 }
 
 impl Namespaces {
-    /// Makes the bridge, with this address.
+    /// Creates the bridge and gives it the address `outside`.
     pub(super) fn new(outside: IpAddr) -> Result<Self> {
         run("ip", &["link", "add", BRIDGE, "type", "bridge"])?;
         let namespaces = Self {
@@ -53,7 +55,7 @@ impl Namespaces {
         self.outside
     }
 
-    /// Makes the place if it is not there.
+    /// Creates the slot's namespace unless it exists.
     pub(super) fn make(&self, slot: u64, address: IpAddr) -> Result<()> {
         let mut places = self.places.lock().expect("no holder of this lock panics");
         if places.contains_key(&slot) {
@@ -75,21 +77,21 @@ impl Namespaces {
         Ok(())
     }
 
-    /// Has connections from the one place to the links' port of the other end at a port of the one, which is
-    /// answered with: there a proxy is to listen.
+    /// Redirects connections from slot `from` to the peer port of slot `to`, so that they reach a local port in `from`.
+    /// Returns that port, on which the caller must start a proxy.
     pub(super) fn divert(&self, from: u64, to: u64, to_address: IpAddr) -> Result<u16> {
-        let port = PROXY_PORT + u16::try_from(to).context("places are few")?;
+        let port = PROXY_PORT + u16::try_from(to).context("the slot number is too large")?;
         let rule = format!("-t nat -A OUTPUT -p tcp -d {to_address} --dport {LINK_PORT} -j REDIRECT --to-ports {port}");
         self.iptables(from, &rule)?;
         Ok(port)
     }
 
-    /// The command that starts another one there.
+    /// Returns the command prefix that runs a program in the slot's namespace.
     pub(super) fn enter(slot: u64) -> Vec<String> {
         vec!["nsenter".to_owned(), format!("--net={}", path(slot).display())]
     }
 
-    /// Moves the calling thread there: sockets that it makes from now on are of that place.
+    /// Moves the calling thread into the slot's namespace. Sockets that it creates afterwards belong to that namespace.
     pub(super) fn move_thread(slot: u64) -> Result<()> {
         let open = File::open(path(slot))?;
         setns(open, CloneFlags::CLONE_NEWNET).context("failed to enter a network namespace")
@@ -99,12 +101,12 @@ impl Namespaces {
         self.iptables(slot, &format!("-A INPUT {}", words(refused)))
     }
 
-    /// Undoes one [`Namespaces::refuse`] of the same.
+    /// Undoes one [`Namespaces::refuse`] call that had the same arguments.
     pub(super) fn accept(&self, slot: u64, refused: &Refused) -> Result<()> {
         self.iptables(slot, &format!("-D INPUT {}", words(refused)))
     }
 
-    /// Every place lets everything in again.
+    /// Removes the drop rules from all namespaces.
     pub(super) fn accept_all(&self) -> Result<()> {
         let slots: Vec<u64> = self
             .places
@@ -127,7 +129,7 @@ impl Namespaces {
 
 impl Drop for Namespaces {
     fn drop(&mut self) {
-        // What fails here goes with the last process inside.
+        // Errors are ignored, because any leftovers disappear when the last process of the isolated run exits.
         for slot in self
             .places
             .get_mut()
@@ -142,7 +144,7 @@ impl Drop for Namespaces {
 }
 
 fn words(refused: &Refused) -> String {
-    // Not what a node sends to itself: on its way to the proxy of a link it goes over loopback.
+    // Match only `eth0`, because a node reaches its proxies over loopback and that traffic must not be dropped.
     match refused {
         Refused::From(address) => format!("-i eth0 -s {address} -j DROP"),
         Refused::Share(share) => format!("-i eth0 -m statistic --mode random --probability {share:.4} -j DROP"),
@@ -157,9 +159,9 @@ fn path(slot: u64) -> PathBuf {
     PathBuf::from("/run/netns").join(name(slot))
 }
 
-/// Where a place's proxy for links to another listens.
+/// Returns the address on which a proxy listens inside a namespace.
 pub(super) fn proxy_address(port: u16) -> SocketAddr {
-    // A diverted connection ends at the loopback address.
+    // iptables redirects connections to the loopback address.
     SocketAddr::from(([127, 0, 0, 1], port))
 }
 
@@ -175,7 +177,7 @@ mod tests {
     const SOON: Duration = Duration::from_secs(10);
     const WAITED: Duration = Duration::from_millis(400);
 
-    /// A listener at place 2 and a connection to it from here.
+    /// Creates two namespaces and a listener in the second one.
     fn places(name: &str) -> Option<(Namespaces, TcpListener, SocketAddr)> {
         isolation::inside_test(name)?;
         let namespaces = Namespaces::new(IpAddr::from([10, 77, 0, 254])).expect("root may make a bridge");
@@ -186,7 +188,7 @@ mod tests {
         }
         let address = SocketAddr::from(([10, 77, 0, 2], 4000));
         let listener = at(2, move || {
-            TcpListener::bind(address).expect("the address is of that place")
+            TcpListener::bind(address).expect("the address belongs to this namespace")
         });
         Some((namespaces, listener, address))
     }
@@ -213,7 +215,7 @@ mod tests {
         let refused = Refused::From(IpAddr::from([10, 77, 0, 1]));
         namespaces.refuse(2, &refused).expect("root may filter");
         assert!(!dial_from(1, address));
-        TcpStream::connect_timeout(&address, SOON).expect("nobody refuses those from outside");
+        TcpStream::connect_timeout(&address, SOON).expect("packets from outside are accepted");
         namespaces
             .refuse(2, &Refused::From(namespaces.outside()))
             .expect("root may filter");
@@ -221,7 +223,7 @@ mod tests {
         namespaces.accept(2, &refused).expect("it was refused");
         assert!(dial_from(1, address));
         namespaces.accept_all().expect("root may filter");
-        TcpStream::connect_timeout(&address, SOON).expect("nobody is refused");
+        TcpStream::connect_timeout(&address, SOON).expect("no packets are dropped");
     }
 
     #[test]

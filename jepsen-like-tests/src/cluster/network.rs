@@ -1,10 +1,10 @@
-//! The network between the nodes, as far as a test may break it: one small TCP proxy before each
-//! node's peer address, which is where everybody finds the node, and which knows who calls.
+//! Lets tests break the network between nodes. A small TCP proxy listens on each node's peer address, and identifies
+//! the node that opened each connection.
 //!
-//! A *flow* is what travels from one node to another, on whichever connection: requests on a connection
-//! that i opened to j and answers on one that j opened to i both belong to the flow from i to j. A cut
-//! flow loses nothing and closes nothing: bytes wait, as TCP makes them wait behind a dropped packet, and
-//! a new connection gets no answer. A reset closes what is open, at both ends.
+//! A *flow* is all traffic from one node to another, on any connection. The flow from i to j includes requests on
+//! connections that i opened and responses on connections that j opened. Cutting a flow loses no data and closes no
+//! connection: bytes are held back, as TCP holds them behind a dropped packet, and a new connection gets no response. A
+//! reset closes the open connections at both ends.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -23,24 +23,24 @@ use crate::wait::eventually;
 
 type Flows = Arc<RwLock<BTreeMap<(u64, u64), Arc<Flow>>>>;
 
-/// Who is at which place now.
+/// The id of the node that currently occupies each slot.
 type Occupants = Arc<RwLock<BTreeMap<u64, u64>>>;
 
 #[derive(Debug)]
 pub struct Network {
-    /// Held to look up or to put in, never across an await.
+    /// The flows by (sender, receiver). Locked only for a lookup or an insertion, never across an await.
     flows: Flows,
-    /// The nodes by place. Held to look up or to put in.
+    /// The node in each slot. Locked only for a lookup or an insertion.
     occupants: Occupants,
-    /// The proxies on loopback, by the place before which they stand. Held to put in.
+    /// The loopback proxies, by the slot that they forward to. Locked only to add or remove one.
     proxies: Mutex<BTreeMap<u64, JoinSet<()>>>,
-    /// The threads of the proxies in namespaces, by the two places of the link. Held to put in.
+    /// The threads of the proxies in namespaces, by (source slot, target slot). Locked only to add threads.
     threads: Mutex<BTreeMap<(u64, u64), ProxyThread>>,
     diallers: Diallers,
 }
 
 impl Network {
-    /// No node yet.
+    /// Creates a network without nodes.
     pub(super) fn new(diallers: Diallers) -> Self {
         Self {
             flows: Arc::default(),
@@ -51,8 +51,8 @@ impl Network {
         }
     }
 
-    /// Starts the proxy before a node at the place `slot`: it listens at `entry` and connects to `exit`. One
-    /// that stood there for an earlier node ends.
+    /// Starts the proxy for the node in `slot`. The proxy listens on `entry` and forwards to `exit`. Stops the proxy of
+    /// any earlier node in that slot.
     pub(super) async fn add(&self, id: u64, slot: u64, entry: SocketAddr, exit: SocketAddr) -> Result<()> {
         let before = self
             .proxies
@@ -79,8 +79,8 @@ impl Network {
         Ok(())
     }
 
-    /// The same for a node in a namespace: on its machine there is a proxy for its links to each other place,
-    /// and on each other machine one for the links to it.
+    /// Starts the proxies for a node in a namespace: one in its own namespace for each other slot, and one in each
+    /// other namespace for the connections to this node.
     pub(super) fn add_isolated(&self, id: u64, slot: u64, namespaces: &Namespaces, block: &Block) -> Result<()> {
         let others: Vec<u64> = {
             let occupants = self.occupants.read().expect("no holder of this lock panics");
@@ -113,7 +113,8 @@ impl Network {
             .insert(slot, id);
         let mut flows = self.flows.write().expect("no holder of this lock panics");
         let others: BTreeSet<u64> = flows.keys().map(|(from, _)| *from).collect();
-        // To itself as well: that is how a node alone is known, and nobody uses it.
+        // Include the flow from the node to itself. It carries no traffic, but it makes the first node appear in the
+        // map.
         for other in others.into_iter().chain([id]) {
             for key in [(id, other), (other, id)] {
                 flows.insert(key, Flow::new());
@@ -121,8 +122,8 @@ impl Network {
         }
     }
 
-    /// Cuts each flow to the node after so many more bytes, give or take a buffer: in the middle of
-    /// something.
+    /// Cuts each flow to the node after about `bytes` more bytes (give or take a buffer), to interrupt a transfer in
+    /// the middle.
     pub fn cut_after(&self, to: u64, bytes: u64) {
         for flow in self.flows_to(to) {
             flow.cut_after(bytes);
@@ -131,7 +132,7 @@ impl Network {
 
     /// Waits until a flow to the node is cut.
     pub async fn wait_cut(&self, to: u64, within: Duration) -> Result<()> {
-        eventually("enough has passed", within, async || {
+        eventually("a flow reaches its byte limit", within, async || {
             match self.flows_to(to).iter().any(|flow| flow.is_cut()) {
                 true => Ok(()),
                 false => Err("no flow is cut"),
@@ -146,7 +147,7 @@ impl Network {
         to.map(|(_, flow)| flow.clone()).collect()
     }
 
-    /// Nothing from `from` reaches `to` any more; what `to` sends still arrives.
+    /// Blocks traffic from `from` to `to`. Traffic in the other direction still arrives.
     pub fn cut_one_way(&self, from: u64, to: u64) {
         self.flow(from, to).cut();
     }
@@ -166,7 +167,7 @@ impl Network {
         }
     }
 
-    /// Undoes every cut, also those to come.
+    /// Undoes all cuts, including those that `cut_after` has scheduled.
     pub fn heal(&self) {
         for flow in self.flows.read().expect("no holder of this lock panics").values() {
             flow.open();
@@ -178,7 +179,7 @@ impl Network {
         self.flow(from, to).reset();
     }
 
-    /// Adds one cut of the flow, which ends with one [`Network::release`]: for cuts that overlap.
+    /// Adds a counted cut, so that cuts can overlap. Each one is undone by one [`Network::release`].
     pub(super) fn hold(&self, from: u64, to: u64) {
         self.flow(from, to).hold();
     }
@@ -187,12 +188,12 @@ impl Network {
         self.flow(from, to).release();
     }
 
-    /// From now on what travels from one node to the other meets this weather.
+    /// Sets the delay and corruption of the traffic from one node to the other.
     pub fn set_weather(&self, from: u64, to: u64, weather: Weather) {
         self.flow(from, to).set_weather(weather);
     }
 
-    /// All nodes are so far apart, there and back.
+    /// Sets the round-trip time between all pairs of nodes.
     pub fn set_round_trip(&self, round_trip: Duration) {
         let delay = round_trip / 2;
         let flows = self.flows.read().expect("no holder of this lock panics");
@@ -204,7 +205,7 @@ impl Network {
         });
     }
 
-    /// Every flow has good weather.
+    /// Removes delay and corruption from all flows.
     pub fn clear_up(&self) {
         for flow in self.flows.read().expect("no holder of this lock panics").values() {
             flow.set_weather(Weather::default());
@@ -221,16 +222,16 @@ fn flow(flows: &Flows, from: u64, to: u64) -> Option<Arc<Flow>> {
     flows.get(&(from, to)).cloned()
 }
 
-/// Whose connections a proxy takes.
+/// The way in which a proxy identifies the node that opened a connection.
 #[derive(Clone)]
 enum Caller {
-    /// Whoever the kernel says has opened it.
+    /// Ask the kernel which process opened the connection.
     Traced(Diallers),
-    /// The node at this place: the proxy is on its machine.
+    /// It is always the node in this slot, because the proxy runs in that slot's namespace.
     At(u64),
 }
 
-/// All links to the node at one place.
+/// The configuration of a proxy, which forwards connections to the node in one slot.
 #[derive(Clone)]
 struct Links {
     caller: Caller,
@@ -242,7 +243,8 @@ struct Links {
 }
 
 impl Links {
-    /// The flows of a connection, from the one who opened it and back. None: he has gone again.
+    /// Returns the two flows of a connection: from the node that opened it, and back. Returns `None` if that node
+    /// cannot be identified because it is already gone.
     async fn of(&self, far: SocketAddr) -> Option<(Arc<Flow>, Arc<Flow>)> {
         let from = match &self.caller {
             Caller::Traced(diallers) => diallers.who(far, self.entry).await.ok()?,
@@ -258,7 +260,8 @@ impl Links {
     }
 }
 
-/// A proxy in a network namespace: only a thread that has entered it makes connections from there.
+/// A proxy in a network namespace. It needs its own thread, because only a thread that has entered the namespace can
+/// open connections from there.
 #[derive(Debug)]
 struct ProxyThread {
     stop: Option<tokio::sync::oneshot::Sender<()>>,
@@ -266,7 +269,7 @@ struct ProxyThread {
 }
 
 impl ProxyThread {
-    /// Returns when it listens.
+    /// Starts the thread and waits until the proxy listens.
     fn start(slot: u64, links: Links) -> Result<Self> {
         let (stop, stopped) = tokio::sync::oneshot::channel();
         let (ready, listens) = std::sync::mpsc::sync_channel(1);
@@ -279,7 +282,7 @@ impl ProxyThread {
             })();
             match begun {
                 Ok((runtime, listener)) => {
-                    // Whoever starts it waits for this.
+                    // The send cannot fail, because `start` waits for it.
                     let _ = ready.send(Ok(()));
                     runtime.block_on(async {
                         tokio::select! {
@@ -293,7 +296,7 @@ impl ProxyThread {
                 }
             }
         });
-        listens.recv().context("the thread of a proxy has ended")??;
+        listens.recv().context("the proxy thread exited before it was listening")??;
         Ok(Self {
             stop: Some(stop),
             thread: Some(thread),
@@ -305,7 +308,7 @@ impl Drop for ProxyThread {
     fn drop(&mut self) {
         drop(self.stop.take());
         if let Some(thread) = self.thread.take() {
-            // It panicked, which was shown.
+            // An error means that the thread panicked, and the panic has already been printed.
             let _ = thread.join();
         }
     }
@@ -344,11 +347,11 @@ mod tests {
 
     use super::*;
 
-    /// Node 1's connection to node 2 through the network, both ends. Both nodes are this process, and
-    /// it is entered as node 1.
+    /// Connects node 1 to node 2 through the proxy and returns both ends. This process plays both nodes, and is
+    /// registered as node 1.
     async fn link(network_of: &TcpListener) -> (Network, TcpStream, TcpStream) {
         let exit = network_of.local_addr().expect("it listens");
-        // Both are held until both are known: else they may be one.
+        // Keep both listeners open until both ports are known, or the same port could be assigned twice.
         let free = [0, 1].map(|_| std::net::TcpListener::bind("127.0.0.1:0").expect("a port is free"));
         let [one, two] = free.each_ref().map(|free| free.local_addr().expect("it listens"));
         drop(free);
@@ -412,7 +415,7 @@ mod tests {
         listener
             .accept()
             .await
-            .expect("it arrives when the link is whole again");
+            .expect("the connection arrives after the link is healed");
     }
 
     #[tokio::test]

@@ -1,14 +1,14 @@
-//! Which threads have panicked: so that a cluster can tell, when it is dropped, whether its test has
-//! failed. Clients on other threads may hold it longest, so the dropping thread itself need not panic.
+//! Records which threads have panicked, so that a cluster knows on drop whether its test failed. The dropping thread
+//! may not be the panicking one, because clients on other threads can hold the last reference.
 
 use std::collections::HashSet;
 use std::sync::{Mutex, Once};
 use std::thread::ThreadId;
 
-/// Held for one insertion or look-up. None until the first panic.
+/// The threads that have panicked, or `None` before the first panic. Locked only for one insertion or lookup.
 static PANICKED: Mutex<Option<HashSet<ThreadId>>> = Mutex::new(None);
 
-/// Begins to take notice of panics, in addition to what is done about them already.
+/// Installs a panic hook that records the thread and then calls the previous hook.
 pub(super) fn watch() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {

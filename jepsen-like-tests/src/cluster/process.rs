@@ -1,4 +1,4 @@
-//! One `quorate serve` process: started, signalled, ended, started again over the same data.
+//! Starts, signals, stops and restarts one `quorate serve` process.
 
 use std::ffi::OsStr;
 use std::fs::{File, OpenOptions};
@@ -16,15 +16,15 @@ use nix::unistd::Pid;
 use super::clocks;
 use crate::wait::Patience;
 
-/// A node's process and its log file. All output of all its lives goes to the one file.
+/// A node's process and its log file. All output is appended to that file, across restarts.
 #[derive(Debug)]
 pub struct Process {
     binary: PathBuf,
     args: Vec<String>,
-    /// A command and its arguments that start the binary, in their place.
+    /// A command, with arguments, that is run instead of the binary and then executes it.
     wrapper: Vec<String>,
     log: PathBuf,
-    /// Held only to look at or signal the child, never across an await.
+    /// The child process. Locked only to inspect or signal it, never across an await.
     child: Mutex<Option<Child>>,
 }
 
@@ -39,8 +39,8 @@ impl Process {
         }
     }
 
-    /// The same process, started by this command, which must replace itself by it. Of several the first one
-    /// starts the second.
+    /// Runs the process through a wrapper command, which must `exec` it. With several wrappers, the first one starts
+    /// the second.
     pub(super) fn inside(mut self, wrapper: Vec<String>) -> Self {
         self.wrapper.extend(wrapper);
         self
@@ -62,24 +62,24 @@ impl Process {
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)
             .stderr(log)
-            // Ctrl-C at a terminal is for whoever runs the cluster, not for its nodes.
+            // Use a separate process group, so that Ctrl-C at a terminal reaches the harness but not the nodes.
             .process_group(0);
         *child = Some(spawn(command).with_context(|| format!("failed to start {}", self.binary.display()))?);
         Ok(())
     }
 
-    /// Sends the signal without waiting for what comes of it.
+    /// Sends the signal without waiting for its effect.
     pub fn signal(&self, signal: Signal) -> Result<()> {
         let mut child = self.child.lock().expect("no holder of this lock panics");
         let running = child.as_mut().ok_or_else(|| anyhow!("the process was never started"))?;
         if let Some(status) = running.try_wait()? {
-            bail!("the process has already ended: {status}");
+            bail!("the process has already exited: {status}");
         }
         let pid = i32::try_from(running.id()).expect("a process id is positive and small");
         Ok(kill(Pid::from_raw(pid), signal)?)
     }
 
-    /// The id of the process that was started last.
+    /// Returns the id of the most recently started process.
     pub fn id(&self) -> Option<u32> {
         self.child
             .lock()
@@ -88,21 +88,21 @@ impl Process {
             .map(Child::id)
     }
 
-    /// How it ended, if it has.
+    /// Returns the exit status, or `None` if the process has not exited.
     pub fn ended(&self) -> Option<ExitStatus> {
         let mut child = self.child.lock().expect("no holder of this lock panics");
         child.as_mut().and_then(|running| running.try_wait().ok().flatten())
     }
 
-    /// Started and not ended. A paused process runs.
+    /// Returns whether the process was started and has not exited. A paused process counts as running.
     pub fn runs(&self) -> bool {
         let started = self.child.lock().expect("no holder of this lock panics").is_some();
         started && self.ended().is_none()
     }
 
-    /// Waits until the process is gone.
+    /// Waits until the process exits.
     pub async fn wait_end(&self, within: Duration) -> Result<ExitStatus> {
-        let patience = Patience::new("the process ends", within);
+        let patience = Patience::new("the process exits", within);
         loop {
             match self.ended() {
                 Some(status) => return Ok(status),
@@ -115,12 +115,12 @@ impl Process {
         &self.log
     }
 
-    /// How much the log holds now, for [`Process::log_since`].
+    /// Returns the current size of the log, for use with [`Process::log_since`].
     pub fn log_bytes(&self) -> u64 {
         std::fs::metadata(&self.log).map_or(0, |file| file.len())
     }
 
-    /// What was logged after the first `bytes`.
+    /// Returns the log's text after the first `bytes` bytes.
     pub fn log_since(&self, bytes: u64) -> String {
         let mut log = Vec::new();
         let read = open_log(&self.log).and_then(|mut file| {
@@ -129,12 +129,12 @@ impl Process {
         });
         match read {
             Ok(_) => String::from_utf8_lossy(&log).into_owned(),
-            // It was never started.
+            // There is no log if the process was never started.
             Err(_) => String::new(),
         }
     }
 
-    /// The end of the log, at most `bytes_max` of it, cut at a line.
+    /// Returns at most the last `bytes_max` bytes of the log, starting at a line boundary.
     pub fn log_tail(&self, bytes_max: u64) -> String {
         tail(&self.log, bytes_max).unwrap_or_else(|error| format!("(no log: {error})"))
     }
@@ -152,7 +152,7 @@ impl Drop for Process {
     }
 }
 
-/// Only a file: a test may have put a pipe in its place, and reading that has no end.
+/// Opens the log if it is a regular file. A test may have replaced it with a pipe, and reading that would never finish.
 fn open_log(path: &Path) -> io::Result<File> {
     match std::fs::metadata(path)?.is_file() {
         true => File::open(path),
@@ -174,8 +174,8 @@ fn tail(path: &Path, bytes_max: u64) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes[from..]).into_owned())
 }
 
-/// A command that the kernel kills when this process dies, however it dies. `setpriv` (util-linux)
-/// does it without unsafe code here; where it is missing, only `Drop` stops the nodes.
+/// Returns a command whose process the kernel kills when this process dies for any reason. This uses `setpriv`
+/// (util-linux) to avoid unsafe code. Without `setpriv`, only `Drop` stops the nodes.
 pub(super) fn tied_to_this_process(binary: &OsStr) -> Command {
     static SETPRIV: OnceLock<bool> = OnceLock::new();
     let works = *SETPRIV.get_or_init(|| {
@@ -194,17 +194,17 @@ pub(super) fn tied_to_this_process(binary: &OsStr) -> Command {
     }
 }
 
-/// Starts the command from a thread that lives as long as this process: the kernel counts the
-/// death of the *thread* that started a child, and a test's own threads come and go.
+/// Spawns the command from a thread that lives as long as this process. The kernel sends the parent-death signal when
+/// the spawning *thread* exits, and a test's own threads are short-lived.
 pub(super) fn spawn(command: Command) -> io::Result<Child> {
     type Order = (Command, mpsc::SyncSender<io::Result<Child>>);
     static SPAWNER: OnceLock<mpsc::SyncSender<Order>> = OnceLock::new();
     let spawner = SPAWNER.get_or_init(|| {
-        // One order at a time: who orders waits for the child.
+        // The channel needs no buffer, because each caller waits for its child.
         let (orders, taken) = mpsc::sync_channel::<Order>(0);
         std::thread::spawn(move || {
             for (mut command, reply) in taken {
-                // The orderer waits for the reply, so the channel cannot be closed.
+                // The caller waits for the reply, so the channel cannot be closed.
                 let _ = reply.send(command.spawn());
             }
         });
@@ -212,7 +212,7 @@ pub(super) fn spawn(command: Command) -> io::Result<Child> {
     });
     let (reply, child) = mpsc::sync_channel(1);
     spawner.send((command, reply)).expect("the spawning thread never ends");
-    child.recv().expect("the spawning thread answers each order")
+    child.recv().expect("the spawning thread replies to each request")
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! EDN, as Jepsen's checkers and Knossos read it: one map a line, in the order of the history.
+//! Exports a history as EDN for Jepsen's checkers and Knossos: one map per line, in history order.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -11,12 +11,12 @@ use super::registers::{Values, is_register, name};
 use crate::checker::operation::{Operation, operations};
 use crate::history::{Event, Kind, Process};
 
-/// Writes all events, or those of one key and what was done to the cluster. Without a key each value is a pair of
-/// the key and the value, as Jepsen's independent keys are.
+/// Writes all events or, if `key` is given, the events of that key plus the faults. Without `key`, each value is a
+/// `[key value]` pair, as for Jepsen's independent keys.
 pub fn write(events: &[Event], key: Option<&str>, out: &mut impl Write) -> Result<()> {
     let operations = operations(events)?;
     let values = Values::of(&operations);
-    // The operation of each event that ends one.
+    // Maps the index of each completion event to its operation.
     let ends: HashMap<u64, &Operation> = operations
         .iter()
         .filter_map(|operation| Some((operation.end?.index, operation)))
@@ -66,7 +66,7 @@ fn line(index: usize, event: &Event, value: &Value, is_bare: bool) -> String {
     if let Some(error) = &event.error {
         let _ = write!(line, ", :error {}", text(error));
     }
-    // The number in the history that this was made of.
+    // The event's index in the original history.
     let _ = write!(line, ", :event {}}}", event.index);
     line
 }
@@ -90,7 +90,7 @@ fn edn(value: &Value) -> String {
     }
 }
 
-/// A string of EDN, which has fewer escapes than JSON: other characters stand for themselves.
+/// Quotes a string for EDN, which has fewer escapes than JSON. All other characters are written unchanged.
 fn text(string: &str) -> String {
     let mut quoted = String::from("\"");
     for c in string.chars() {

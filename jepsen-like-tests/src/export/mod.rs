@@ -1,4 +1,4 @@
-//! Histories in the forms that other checkers read. docs/TESTING.md describes both.
+//! Exports histories in the formats of other checkers. docs/TESTING.md describes both formats.
 
 pub mod edn;
 pub mod porcupine;

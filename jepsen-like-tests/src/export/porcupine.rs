@@ -1,4 +1,5 @@
-//! The events of Porcupine (Go), one a line: a call and a return for each operation that may have happened.
+//! Exports a history as events for Porcupine (Go), one per line: a call and a return for each operation that may have
+//! taken effect.
 
 use std::collections::HashMap;
 use std::io::Write;
@@ -16,15 +17,15 @@ use crate::history::{DRAIN, Event, Process};
 struct Line<'a> {
     client_id: u64,
     kind: &'static str,
-    /// The same in a call and its return.
+    /// The operation's id, which a call shares with its return.
     id: usize,
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<&'a str>,
     value: Value,
 }
 
-/// Writes all operations, or those of one key. What certainly did not happen is left out; what may have happened
-/// returns at the very end, since it may take effect at any time.
+/// Writes all operations, or those of one key. Operations that certainly failed are left out. Operations with an
+/// unknown outcome return at the very end, because they may take effect at any time.
 pub fn write(events: &[Event], key: Option<&str>, out: &mut impl Write) -> Result<()> {
     let operations = operations(events)?;
     let values = Values::of(&operations);

@@ -1,4 +1,4 @@
-//! Registers as other checkers know them: theirs compare and set values, ours revs.
+//! Translates register operations for other checkers. Their compare-and-set compares values, while ours compares revs.
 
 use std::collections::HashMap;
 
@@ -11,17 +11,17 @@ use crate::history::{Event, Kind};
 const PREFIX: &str = "register.";
 const CAS: &str = "register.cas";
 
-/// Whether the operation is one of a register.
+/// Returns whether `f` names a register operation.
 pub(super) fn is_register(f: &str) -> bool {
     f.starts_with(PREFIX)
 }
 
-/// The operation's name there: `read`, `write` or `cas`.
+/// Returns the name that other checkers use for the operation: `read`, `write` or `cas`.
 pub(super) fn name(f: &str) -> &str {
     f.strip_prefix(PREFIX).unwrap_or(f)
 }
 
-/// Which value each register had at each rev. Every value is written once, so that the rev stands for the value.
+/// The value of each register at each rev. No value is written twice, so a rev and its value identify each other.
 #[derive(Debug, Default)]
 pub(super) struct Values<'a> {
     of: HashMap<(&'a str, u64), &'a Value>,
@@ -42,7 +42,8 @@ impl<'a> Values<'a> {
         values
     }
 
-    /// What is asked for: nothing, the new value, or the old and the new one.
+    /// Returns the operation's argument: null for a read, the new value for a write, or `[old, new]` for a
+    /// compare-and-set.
     pub(super) fn asked(&self, begun: &Event) -> Result<Value> {
         if begun.f != CAS {
             return Ok(begun.value.clone().unwrap_or_default());
@@ -51,12 +52,13 @@ impl<'a> Values<'a> {
         let if_rev = if_rev.with_context(|| format!("event {}: a compare-and-set without if_rev", begun.index))?;
         let key = begun.key.as_deref().unwrap_or_default();
         let old = self.of.get(&(key, if_rev));
-        let old = old.with_context(|| format!("event {}: nobody saw what {key} was at rev {if_rev}", begun.index))?;
-        let new = written(begun).with_context(|| format!("event {}: nothing to set", begun.index))?;
+        let old = old.with_context(|| format!("event {}: no client saw {key} at rev {if_rev}", begun.index))?;
+        let new = written(begun).with_context(|| format!("event {}: no new value", begun.index))?;
         Ok(json!([old, new]))
     }
 
-    /// What the answer shows: what was read, or what was asked for.
+    /// Returns the value of a completion event: the result of a successful read, and otherwise the operation's
+    /// argument.
     pub(super) fn answered(&self, operation: &Operation, end: &Event) -> Result<Value> {
         match &end.value {
             Some(value) if end.kind == Kind::Ok && name(&end.f) == "read" => Ok(value.clone()),
@@ -65,7 +67,7 @@ impl<'a> Values<'a> {
     }
 }
 
-/// What a write or a compare-and-set sets.
+/// Returns the value that a write or a compare-and-set stores.
 fn written(begun: &Event) -> Option<&Value> {
     match begun.value.as_ref()? {
         Value::Object(fields) => fields.get("value"),

@@ -1,4 +1,4 @@
-//! A small history with each kind of event, in each form.
+//! Exports a small history with every kind of event in both formats.
 
 use super::*;
 use crate::history::{self, Event};
@@ -73,5 +73,5 @@ fn a_compare_and_set_on_a_rev_that_nobody_saw_cannot_be_written() {
     let mut events = events();
     events.retain(|event| event.index < 1 || event.index > 4);
     let error = edn::write(&events, Some("x"), &mut Vec::new()).expect_err("the old value is not known");
-    assert_eq!(error.to_string(), "event 5: nobody saw what x was at rev 5");
+    assert_eq!(error.to_string(), "event 5: no client saw x at rev 5");
 }

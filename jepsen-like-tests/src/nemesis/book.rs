@@ -1,9 +1,9 @@
-//! The shared book of what is broken: who breaks something writes it down first, and does not begin where
-//! the book says that it would be too much.
+//! A shared registry of the active faults. Each fault registers here first, and does not start if too much would be
+//! broken at once.
 //!
-//! Two things are kept apart. A *claim* says that somebody is at work on a node's process or disk, so that
-//! nobody else starts, kills or damages it meanwhile; it ends with whoever holds it. *Damage* says that a
-//! node's disk may have lost what it had confirmed; it ends only when the node is no member any more.
+//! A *claim* reserves a node's process and disk for one fault, so that no other fault starts, kills or damages the node
+//! meanwhile. It ends when it is dropped. *Damage* means that a node's disk may have lost confirmed data. It ends only
+//! when the node has been removed from the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -13,49 +13,49 @@ use tokio::task::JoinSet;
 
 use crate::cluster::Process;
 
-/// Of one cluster. All who break it share it.
+/// The fault registry of one cluster, shared by all its faults.
 #[derive(Debug, Clone, Default)]
 pub struct Book {
-    /// Held to look something up or to write something down, never across an await.
+    /// Locked only for a lookup or an update, never across an await.
     pages: Arc<Mutex<Pages>>,
-    /// Held during a change of the membership: the cluster takes one at a time.
+    /// Held during a membership change, because the cluster accepts only one at a time.
     changing: Arc<tokio::sync::Mutex<()>>,
 }
 
 #[derive(Debug, Default)]
 struct Pages {
-    /// Of nodes, and whether they may end by themselves.
+    /// The claimed nodes, and whether each one is expected to exit.
     claims: BTreeMap<u64, Ends>,
-    /// Kinds of faults of which there can be only one at a time.
+    /// The active kinds of faults that must not overlap with themselves.
     kinds: BTreeSet<&'static str>,
     damaged: BTreeSet<u64>,
     mends: JoinSet<Result<()>>,
-    /// Nodes that ended although nobody had broken them, in words.
+    /// A description of each node that exited although no fault explains it.
     unexpected: BTreeMap<u64, String>,
-    /// Panics in the nodes' logs, and how far each log has been looked through.
+    /// The panics found in the nodes' logs. `looked_through` holds the number of bytes scanned in each log.
     panics: Vec<String>,
     looked_through: BTreeMap<u64, u64>,
-    /// Nodes that showed a state that damage had made wrong, in words.
+    /// A description of each case in which a node served damaged state.
     served_damage: Vec<String>,
 }
 
-/// What the end of a claimed node's process means.
+/// Whether a claimed node's process is expected to exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ends {
-    /// Whoever holds the claim has ended it, or does not mind.
+    /// The fault stops the process, or accepts that it exits.
     AreMeant,
-    /// It is to live through this.
+    /// The process must survive the fault.
     AreDefects,
 }
 
-/// That somebody is at work on these nodes.
+/// A guard that reserves nodes for one fault.
 #[derive(Debug)]
 pub(crate) struct Claim {
     book: Book,
     ids: Vec<u64>,
 }
 
-/// That a fault of this kind is on.
+/// A guard that marks a kind of fault as active.
 #[derive(Debug)]
 pub(crate) struct Only {
     book: Book,
@@ -69,7 +69,7 @@ impl Book {
         self.pages.lock().expect("no holder of this lock panics")
     }
 
-    /// All of these nodes, or none.
+    /// Claims all of these nodes. Claims nothing and returns `None` if one is already claimed or `ids` is empty.
     pub(crate) fn claim(&self, ids: &[u64], ends: Ends) -> Option<Claim> {
         let mut pages = self.pages();
         if ids.is_empty() || ids.iter().any(|id| pages.claims.contains_key(id)) {
@@ -82,7 +82,7 @@ impl Book {
         })
     }
 
-    /// Of these, the nodes at which nobody is at work.
+    /// Returns the nodes in `ids` that are not claimed.
     pub(crate) fn unclaimed(&self, ids: Vec<u64>) -> Vec<u64> {
         let pages = self.pages();
         ids.into_iter().filter(|id| !pages.claims.contains_key(id)).collect()
@@ -92,7 +92,7 @@ impl Book {
         self.pages().claims.get(&id) == Some(&Ends::AreMeant)
     }
 
-    /// None: a fault of this kind is on already.
+    /// Marks this kind of fault as active. Returns `None` if it already is.
     pub(crate) fn only(&self, kind: &'static str) -> Option<Only> {
         let first = self.pages().kinds.insert(kind);
         first.then(|| Only {
@@ -101,22 +101,24 @@ impl Book {
         })
     }
 
-    /// The right to change the membership. None: somebody changes it, or a node waits for its replacement.
+    /// Takes the lock for membership changes. Returns `None` if a change is in progress or a damaged node has yet to be
+    /// replaced.
     pub(crate) fn try_change(&self) -> Option<Change> {
         let change = self.changing.clone().try_lock_owned().ok()?;
         self.pages().damaged.is_empty().then_some(change)
     }
 
-    /// Waits for the right to change the membership.
+    /// Waits for the lock for membership changes.
     pub(crate) async fn change(&self) -> Change {
         self.changing.clone().lock_owned().await
     }
 
-    /// Writes down that the disk of `id`, one of `voters`, is about to be damaged. False: that would be one too
-    /// many, or the voters are about to be others.
+    /// Records that the disk of node `id` is about to be damaged. Returns `false` if more than a minority of the
+    /// `voters` would then be damaged, or if the set of voters is changing.
     pub(crate) fn damage(&self, id: u64, voters: usize) -> bool {
         let mut pages = self.pages();
-        // A change that is under way without damage changes who the voters are; replacements wait for each other.
+        // If no node is damaged, a change in progress is an ordinary one, which may alter the number of voters.
+        // Replacements of damaged nodes need no such check, because they wait for each other.
         let others_change = pages.damaged.is_empty() && self.changing.try_lock().is_err();
         let minority = (voters.saturating_sub(1)) / 2;
         if others_change || pages.damaged.len() >= minority {
@@ -125,7 +127,7 @@ impl Book {
         pages.damaged.insert(id)
     }
 
-    /// The damaged node is no member any more.
+    /// Clears the node's damage mark, usually because the node has been replaced.
     pub(crate) fn replaced(&self, id: u64) {
         self.pages().damaged.remove(&id);
     }
@@ -134,17 +136,17 @@ impl Book {
         self.pages().damaged.iter().copied().collect()
     }
 
-    /// Has this go on by itself; who ends everything waits for it.
+    /// Runs a repair in the background. `heal_all` waits for it.
     pub(crate) fn mend(&self, work: impl Future<Output = Result<()>> + Send + 'static) {
         self.pages().mends.spawn(work);
     }
 
-    /// What was given to [`Book::mend`].
+    /// Takes the tasks that [`Book::mend`] has started.
     pub(crate) fn take_mends(&self) -> JoinSet<Result<()>> {
         std::mem::take(&mut self.pages().mends)
     }
 
-    /// Writes down that the node's process is found ended, unless its end was meant. The words come from `told`.
+    /// Records that the node's process has exited, unless that was expected. `told` provides the description.
     pub(crate) fn ended(&self, id: u64, told: impl FnOnce() -> Option<String>) {
         if self.ends_are_meant(id) || self.pages().unexpected.contains_key(&id) {
             return;
@@ -154,11 +156,11 @@ impl Book {
         }
     }
 
-    /// Looks for panics in what the node has logged since the last look.
+    /// Scans the new part of the node's log for panics.
     pub(crate) fn look_for_panics(&self, id: u64, process: &Process) {
         let before = self.pages().looked_through.get(&id).copied().unwrap_or_default();
         let log = process.log_since(before);
-        // What comes after the last line is looked at when the line is whole.
+        // Leave an incomplete last line for the next scan.
         let whole = log.rfind('\n').map_or(0, |end| end + 1);
         let mut pages = self.pages();
         pages.looked_through.insert(id, before + whole as u64);
@@ -168,12 +170,12 @@ impl Book {
             .extend(panics.map(|line| format!("node {id} had a panic: {line}")));
     }
 
-    /// Writes down that a node has served what damage had made wrong: it must refuse, or end.
+    /// Records that a node served damaged data instead of refusing or exiting.
     pub(crate) fn serves_damage(&self, told: String) {
         self.pages().served_damage.push(told);
     }
 
-    /// All that must not happen whatever is broken: each fails a run.
+    /// Returns all unexpected exits, panics and cases of serving damaged data. Each one fails the run.
     pub(crate) fn unexpected(&self) -> Vec<String> {
         let pages = self.pages();
         let found = pages.unexpected.values().chain(&pages.panics);
@@ -209,7 +211,7 @@ mod tests {
     #[test]
     fn a_node_is_claimed_by_one_at_a_time() {
         let book = Book::default();
-        let claim = book.claim(&[1, 2], Ends::AreMeant).expect("nobody has them");
+        let claim = book.claim(&[1, 2], Ends::AreMeant).expect("the nodes are unclaimed");
         assert!(book.claim(&[2, 3], Ends::AreMeant).is_none());
         assert_eq!(book.unclaimed(vec![1, 2, 3]), [3]);
         drop(claim);
@@ -226,8 +228,8 @@ mod tests {
         assert!(book.damage(3, 5));
         book.replaced(2);
         book.replaced(3);
-        let change = book.try_change().expect("all disks are whole");
-        assert!(!book.damage(4, 5), "the voters are about to be others");
+        let change = book.try_change().expect("no disk is damaged");
+        assert!(!book.damage(4, 5), "the voters are changing");
         drop(change);
         assert!(!book.damage(4, 2), "half of two");
         assert!(book.damage(4, 3));
@@ -236,7 +238,7 @@ mod tests {
     #[test]
     fn an_end_counts_unless_it_was_meant() {
         let book = Book::default();
-        let claim = book.claim(&[1], Ends::AreMeant).expect("nobody has it");
+        let claim = book.claim(&[1], Ends::AreMeant).expect("the node is unclaimed");
         book.ended(1, || Some("one".into()));
         assert!(book.unexpected().is_empty());
         drop(claim);

@@ -1,4 +1,5 @@
-//! Wall clocks that jump, forward and back, while the monotonic clocks go on. Nothing may expire by that.
+//! Makes wall clocks jump forward or back while the monotonic clocks run normally. A jump must not make anything
+//! expire.
 
 use std::sync::Arc;
 
@@ -12,8 +13,8 @@ use rand_chacha::ChaCha8Rng;
 use super::{Begun, Fault, pick};
 use crate::cluster::Cluster;
 
-/// How far, in seconds: some of a second's length, of a lock's, of a session's, and beyond what is
-/// remembered of keys.
+/// The sizes of the jumps, in seconds. They range from one second, through typical lock and session lifetimes, to
+/// longer than idempotency keys are kept.
 const JUMPS_S: [i64; 5] = [1, 30, 5 * 60, 3 * 3600, 26 * 3600];
 
 pub(super) struct ClockJump;
@@ -25,7 +26,7 @@ impl Fault for ClockJump {
     }
 
     fn about(&self) -> &'static str {
-        "the wall clocks of some nodes jump by a second to a day, forward or back, and later back"
+        "the wall clocks of some nodes jump by a second to a day, forward or back, and are later reset"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {

@@ -1,6 +1,7 @@
-//! A stopped node's files are changed behind its back: a bit is flipped, or the end of a file is missing.
-//! The node then comes back whole, refuses to start, or ends when it meets the damage; it must not serve what
-//! is wrong. In each case a new node takes its place, so that at any time only a minority of disks is damaged.
+//! Damages a file of a stopped node by flipping bits or truncating it.
+//!
+//! The node may then recover, refuse to start, or exit when it finds the damage, but it must not serve wrong data. A
+//! new node always replaces it, so that only a minority of disks is damaged at any time.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -23,9 +24,9 @@ use super::{Begun, Fault, pick};
 use crate::cluster::Cluster;
 use crate::http::Call;
 
-/// What states are compared in, if the cluster can compare them just then.
+/// The time-out for comparing the nodes' states. If it passes, the comparison is skipped.
 const COMPARED_WITHIN: Duration = Duration::from_secs(10);
-/// Bits flipped in one file at most.
+/// The maximum number of bits flipped in one file.
 const FLIPS_MAX: usize = 8;
 
 pub(super) struct BitFlip;
@@ -57,7 +58,7 @@ impl Fault for Truncate {
     }
 
     fn about(&self) -> &'static str {
-        "a file of a stopped node loses its end: log, table, mark, snapshot or upload; later the node is replaced"
+        "a file of a stopped node is truncated: log, table, mark, snapshot or upload; later the node is replaced"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -72,11 +73,12 @@ impl Fault for Truncate {
 pub(super) fn replaceable(cluster: &Cluster) -> Result<(), String> {
     match cluster.ids().len() >= 3 {
         true => Ok(()),
-        false => Err("without a third node a damaged one cannot be replaced".to_owned()),
+        false => Err("replacing a damaged node needs at least three nodes".to_owned()),
     }
 }
 
-/// Picks a node, counts its disk as damaged, and stops it. None: no node is free, or no further disk may be damaged.
+/// Picks a node, marks its disk as damaged, and stops it. Returns `None` if no node is available or no more disks may
+/// be damaged.
 pub(super) async fn stop_victim(
     cluster: &Arc<Cluster>,
     dice: &mut ChaCha8Rng,
@@ -104,7 +106,7 @@ async fn begin(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, damage: Damage) ->
     let class_hit = classes.into_iter().choose(dice);
     let hit: Vec<&PathBuf> = found.iter().filter(|file| Some(class(file)) == class_hit).collect();
     let Some(file) = hit.choose(dice) else {
-        // Nothing to damage: all it had is as it was.
+        // There is no file to damage, so the node is intact.
         cluster.book.replaced(id);
         cluster.restart(id)?;
         cluster.book.mend(until_ready(cluster.clone(), claim));
@@ -127,10 +129,10 @@ async fn begin(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, damage: Damage) ->
     }))
 }
 
-/// Judges what the node made of the damage, and puts another one in its place.
+/// Checks that the damaged node does not serve wrong state, and then replaces it.
 pub(super) async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -> Result<()> {
     let id = claim.ids()[0];
-    // Written down before anything else can fail.
+    // Record the finding before anything else can fail.
     if let Some(wrong) = shows_wrong_state(&cluster, id).await {
         let told = format!("node {id} serves damaged data ({done}): {wrong}");
         cluster.book.serves_damage(told);
@@ -145,7 +147,8 @@ pub(super) async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -
     Ok(())
 }
 
-/// None: its state is that of the others, or it knows better than to show it, or nobody can tell just now.
+/// Returns the cluster's state comparison if it shows that the node differs. Returns `None` if the state matches, the
+/// node refuses to report it, or no comparison is possible at the moment.
 async fn shows_wrong_state(cluster: &Cluster, id: u64) -> Option<String> {
     let via = cluster.leader_now().await?;
     let answer = cluster
@@ -157,8 +160,8 @@ async fn shows_wrong_state(cluster: &Cluster, id: u64) -> Option<String> {
     (own["differs"] == true).then(|| compared.to_string())
 }
 
-/// The files of a data directory that hold something that matters. Left out is what nobody reads (locks,
-/// RocksDB's own diary and its options) and what is thrown away at each start.
+/// Returns the files in a data directory that are worth damaging. Skips files that are never read (locks, RocksDB's
+/// info log and options) and files that are deleted at each start.
 fn files(data: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![data.to_owned()];
@@ -176,12 +179,12 @@ fn files(data: &Path) -> Vec<PathBuf> {
             }
         }
     }
-    // What a directory lists first is chance, which would not be that of the dice.
+    // Directory order is arbitrary. Sort, so that the seed alone decides which file is picked.
     found.sort();
     found
 }
 
-/// Files of one sort in one place, for example `log/*.sst`: each class is hit as often, however many files it has.
+/// Returns the file's class, for example `log/sst`. Each class is picked equally often, however many files it has.
 fn class(file: &Path) -> String {
     // Uploads are spread over many folders.
     if file.extension().is_some_and(|ending| ending == "file") {
@@ -191,7 +194,7 @@ fn class(file: &Path) -> String {
     format!("{folder}/{}", file.extension().unwrap_or_default().to_string_lossy())
 }
 
-/// Up to the last byte that is not zero: files of the log are filled with zeros beforehand.
+/// Returns the file's length up to its last non-zero byte, because log files are preallocated with zeros.
 fn written(file: &Path) -> Result<u64> {
     let bytes = fs::read(file)?;
     let last = bytes.iter().rposition(|byte| *byte != 0);
@@ -216,13 +219,13 @@ fn flip(file: &Path, dice: &mut ChaCha8Rng) -> Result<String> {
 fn cut(file: &Path, dice: &mut ChaCha8Rng) -> Result<String> {
     let open = File::options().write(true).open(file)?;
     let length = written(file)?;
-    // As often the last piece as anything: it is what a torn write loses.
+    // In half of the cases cut off at most 4 KiB, as a torn write would.
     let left = match dice.random_bool(0.5) {
         true => length - dice.random_range(1..=length.min(4096)),
         false => dice.random_range(0..length),
     };
     open.set_len(left)?;
-    open.sync_all().context("failed to sync what was cut")?;
+    open.sync_all().context("failed to sync the truncated file")?;
     Ok(format!("cut from {length} to {left} bytes"))
 }
 
@@ -239,7 +242,7 @@ mod tests {
             fs::create_dir(data.path().join(folder)).expect("it is empty");
         }
         for name in ["log/000004.log", "log/LOG", "log/LOCK", "tmp/000001.sst", "log.mark"] {
-            fs::write(data.path().join(name), vec![255; 10_000]).expect("there is room");
+            fs::write(data.path().join(name), vec![255; 10_000]).expect("the disk has space");
         }
         let found = files(data.path());
         assert_eq!(

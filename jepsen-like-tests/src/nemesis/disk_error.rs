@@ -1,5 +1,5 @@
-//! Disks that say no: a sync fails, or every write does. The node must end itself, since nobody knows what
-//! the disk has kept; started again on a disk that works it is as it was.
+//! Makes a disk return errors, for syncs or for all writes. The node must exit, because it cannot know what the disk
+//! has stored. After a restart on a working disk it must recover.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::heal::until_ready;
 use super::{Begun, Fault, pick};
 use crate::cluster::{Cluster, Syncs};
 
-/// A node that has something to sync meets the error at once; one without load does not.
+/// How long to wait for the node to exit. A node with data to sync hits the error at once, but an idle one never does.
 const MET_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) struct FsyncError;
@@ -27,7 +27,7 @@ impl Fault for FsyncError {
     }
 
     fn about(&self) -> &'static str {
-        "fdatasync or fsync answers EIO on a node, which is to end itself"
+        "fdatasync or fsync returns EIO on a node, which must exit"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -46,7 +46,7 @@ impl Fault for FsyncError {
         };
         for call in &calls {
             if cluster.fail_syncs(id, *call).is_err() {
-                // It has just been started, and does not take orders yet; or it has just ended.
+                // The node has just started and does not accept fault commands yet, or it has just exited.
                 cluster.end(&[id]).await?;
                 cluster.book.mend(until_ready(cluster.clone(), claim));
                 return Ok(None);
@@ -62,7 +62,8 @@ impl Fault for FsyncError {
                 let (mended, process) = (cluster.clone(), cluster.node(id));
                 cluster.book.mend(async move {
                     if process.process().runs() {
-                        // It had nothing to sync, and would fail when it has.
+                        // The node has had nothing to sync, but its next sync would fail. Restart it to clear the
+                        // fault.
                         mended.end(&[id]).await?;
                     }
                     until_ready(mended, claim).await
@@ -83,7 +84,7 @@ impl Fault for DeadDisk {
     }
 
     fn about(&self) -> &'static str {
-        "every write to a node's disk answers EIO, and the node is to end itself; then the disk works again"
+        "every write to a node's disk returns EIO, and the node must exit; then the disk works again"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {

@@ -1,4 +1,4 @@
-//! Disks without room: writes are refused before anything breaks, and come back when there is room again.
+//! Fills disks. The cluster must refuse writes before anything breaks, and accept them again when space is freed.
 
 use std::sync::Arc;
 
@@ -12,7 +12,8 @@ use rand_chacha::ChaCha8Rng;
 use super::{Begun, Fault, pick};
 use crate::cluster::Cluster;
 
-/// Half of the product's own low-water mark: writes are refused, and what is on its way has room.
+/// The free space that is left: half of the product's low-water mark. New writes are refused, but writes in flight
+/// still fit.
 const LEFT: u64 = 128 << 20;
 
 pub(super) struct DiskFull;
@@ -24,7 +25,7 @@ impl Fault for DiskFull {
     }
 
     fn about(&self) -> &'static str {
-        "the disk of the leader, of a majority or of all nodes has no room for writes"
+        "the disk of the leader, of a majority or of all nodes has too little space for writes"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -36,7 +37,7 @@ impl Fault for DiskFull {
             return Ok(None);
         };
         let leader = cluster.leader_now().await;
-        // The file system of one that is claimed may be frozen or not mounted.
+        // Skip claimed nodes, because their file system may be frozen or unmounted.
         let mut free = cluster.book.unclaimed(cluster.ids());
         free.shuffle(dice);
         match leader.filter(|leader| free.contains(leader) && dice.random_bool(0.4)) {
@@ -50,7 +51,7 @@ impl Fault for DiskFull {
         for id in &free {
             cluster.fill_disk(*id, LEFT)?;
         }
-        // From now on others may kill it, or cut its power.
+        // Once the disks are full, other faults may kill these nodes or cut their power.
         drop(claim);
         let (cluster, ids) = (cluster.clone(), free.clone());
         Ok(Some(Begun {
@@ -59,7 +60,8 @@ impl Fault for DiskFull {
             lasts: pick::between(dice, 2000, 5000),
             heal: async move {
                 let mended = cluster.clone();
-                // Not waited for: a file system that hangs meanwhile lets nobody delete anything.
+                // Free the space in the background, because deleting blocks while another fault has frozen the file
+                // system.
                 let made = tokio::task::spawn_blocking(move || {
                     let made = ids.iter().try_for_each(|id| mended.make_room(*id));
                     drop(only);

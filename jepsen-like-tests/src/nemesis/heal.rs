@@ -1,4 +1,4 @@
-//! The end of all faults; and which ends of processes were nobody's doing.
+//! Heals all faults at the end of a run, and detects processes that exited unexpectedly.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,23 +10,25 @@ use super::wish::Wish;
 use crate::cluster::{Cluster, NameServer};
 use crate::wait::Patience;
 
-/// After its disk works again a node that is going to end has ended within this time, and one that is cut off
-/// from others by another fault is not waited for any longer.
+/// How long to wait for a node to become ready after its disk works again. A node that is going to exit does so within
+/// this time. A node that another fault has cut off is not waited for any longer.
 const READY_WITHIN: Duration = Duration::from_secs(20);
-/// Everything that still goes on when faults end: at worst replacements of two nodes with all they hold.
+/// The time-out for background repairs after the last fault. At worst they replace two nodes and copy all their data.
 const MENDED_WITHIN: Duration = Duration::from_secs(180);
-/// From the end of the last fault until all nodes are ready. Generous: after a power cut they replay much.
+/// The time-out for all nodes to become ready after the last fault. It is generous, because nodes replay many entries
+/// after a power cut.
 const ALL_READY_WITHIN: Duration = Duration::from_secs(90);
-/// How much of its log is shown of a node that has ended.
+/// The number of log bytes to show for a node that has exited.
 const TAIL_BYTES: u64 = 4 << 10;
 
-/// Ends that the product's documents promise, whoever has caused them: a leader whose disk hangs (a busy
-/// machine's may) ends itself if nobody takes over from it.
+/// Log texts of documented exits, which are accepted whatever caused them. A leader exits if its disk hangs and no
+/// other node takes over, which can also happen on a busy machine.
 const PROMISED: [&str; 1] = ["the disk hangs, and nobody has taken leadership over"];
 
-/// Undoes everything and waits until all nodes of the cluster are ready and one leads. To be called when no
-/// fault is begun any more and each [`super::Begun`] has been healed: what is left is what goes on by itself.
-/// What fails does not keep the rest from being mended; it is told in the end.
+/// Undoes all faults and waits until all nodes are ready and one is the leader.
+///
+/// Call this after the last fault has started and each [`super::Begun`] has been healed, so that only background
+/// repairs remain. A failed repair does not stop the others. All such failures are reported at the end.
 pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
     look_for_ends(cluster);
     cluster.mend_network()?;
@@ -40,7 +42,7 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
         if cluster.has_movable_clocks().is_ok() {
             cluster.set_clock(id, 0)?;
         }
-        // A node that has left ends by itself, perhaps now.
+        // A removed node exits on its own, possibly between these checks.
         if let Some(node) = cluster.find(id)
             && node.process().runs()
             && let Err(error) = cluster.resume(id)
@@ -52,7 +54,7 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
     let mut failures = Vec::new();
     let mended = tokio::time::timeout(MENDED_WITHIN, mends(&cluster.book, &mut failures)).await;
     if mended.is_err() {
-        failures.push(format!("nodes are not mended within {MENDED_WITHIN:?}"));
+        failures.push(format!("nodes were not repaired within {MENDED_WITHIN:?}"));
     }
     look_for_ends(cluster);
     if let Err(error) = make_whole(cluster).await {
@@ -62,9 +64,9 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
     Ok(())
 }
 
-/// Waits for everything that goes on by itself, whatever becomes of one part of it.
+/// Waits for all background repairs, and adds their errors to `failures`.
 async fn mends(book: &Book, failures: &mut Vec<String>) {
-    // A mend may leave another one behind.
+    // A repair may start another one.
     loop {
         let mut mends = book.take_mends();
         if mends.is_empty() {
@@ -74,13 +76,13 @@ async fn mends(book: &Book, failures: &mut Vec<String>) {
             match mend {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => failures.push(format!("{error:#}")),
-                Err(panic) => failures.push(format!("a mend panicked: {panic}")),
+                Err(panic) => failures.push(format!("a repair task panicked: {panic}")),
             }
         }
     }
 }
 
-/// Starts what has ended and replaces what is damaged, until all nodes are ready and one leads.
+/// Restarts exited nodes and replaces damaged ones, then waits until all nodes are ready and one is the leader.
 async fn make_whole(cluster: &Arc<Cluster>) -> Result<()> {
     for id in cluster.ids() {
         if cluster.is_isolated().is_ok() {
@@ -123,8 +125,8 @@ async fn all_ready(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// The nodes that have ended, or had a panic, although nobody had done anything to them, each with the end of
-/// its log. Looks at once, and remembers: to be asked now and then during a run, and at its end.
+/// Returns a description of each unexpected exit (with the end of the node's log), panic, and case of serving damaged
+/// data. Findings accumulate across calls. Call this periodically during a run and once at its end.
 pub fn unexpected_ends(cluster: &Cluster) -> Vec<String> {
     look_for_ends(cluster);
     for (id, node) in cluster.all_known() {
@@ -137,24 +139,24 @@ fn look_for_ends(cluster: &Cluster) {
     cluster.ids().into_iter().for_each(|id| look_for_end(cluster, id));
 }
 
-/// Writes down that the node has ended, if it has and nobody had meant it to.
+/// Records an unexpected exit if the node has exited and no fault explains that.
 pub(super) fn look_for_end(cluster: &Cluster, id: u64) {
     let Some(node) = cluster.find(id) else { return };
     let Some(status) = node.process().ended() else { return };
     cluster.book.ended(id, || {
         let log = node.process().log_tail(TAIL_BYTES);
-        // Between the two looks somebody may have started it again.
+        // Check again, because a fault may have restarted the node since the first check.
         let gone = node.process().ended().is_some() && !PROMISED.iter().any(|said| log.contains(said));
-        gone.then(|| format!("node {id} ended by itself ({status}); its log ends: {log}"))
+        gone.then(|| format!("node {id} exited unexpectedly ({status}); its log ends: {log}"))
     });
 }
 
-/// Starts the ended nodes of the claim, whose ends are meant, until they are ready or time is up, and lets go
-/// of them.
+/// Restarts the claimed nodes whenever they exit, until they are ready or the time-out passes. Then releases the claim,
+/// which must be one that expects exits.
 pub(super) async fn until_ready(cluster: Arc<Cluster>, claim: Claim) -> Result<()> {
     for id in claim.ids() {
-        // That others are broken meanwhile and it cannot become ready is no error; that it does not start is one,
-        // which is seen when everything is healed.
+        // A time-out is not an error, because other faults may keep the node from becoming ready. A node that cannot
+        // start is detected later, when everything is healed.
         let patience = Patience::new("the node is ready", READY_WITHIN);
         loop {
             if cluster.node(*id).process().ended().is_some() {
@@ -186,7 +188,7 @@ mod tests {
         let following = book.clone();
         let other = async move {
             has_failed.await?;
-            // Taken in a later turn, when the first mend has been told to have failed.
+            // `mends` picks this task up in its next round, after it has recorded the first failure.
             following.mend(async move { Ok(finished.send("done")?) });
             Ok(())
         };

@@ -1,4 +1,4 @@
-//! A disk that does not answer: no error, no success. A leader on it has to hand over, or to end itself.
+//! Makes a disk hang: writes neither succeed nor fail. A leader on such a disk must transfer leadership or exit.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ impl Fault for HungDisk {
     }
 
     fn about(&self) -> &'static str {
-        "writes to a node's disk do not come back for some seconds"
+        "writes to a node's disk hang for a few seconds"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {

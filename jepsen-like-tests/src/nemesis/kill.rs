@@ -1,4 +1,4 @@
-//! Processes end from one moment to the next, and start again later over what their disks hold.
+//! Kills processes, and later restarts them with the data on their disks.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,7 +61,7 @@ impl Fault for KillAll {
     }
 }
 
-/// The processes of the claimed nodes have ended. To heal that, they are started again, and let go of.
+/// Returns the fault for claimed nodes whose processes were killed. Healing it restarts them and releases the claim.
 pub(super) fn ended(cluster: &Arc<Cluster>, what: String, claim: Claim, lasts: Duration) -> Begun {
     let cluster = cluster.clone();
     Begun {

@@ -1,4 +1,4 @@
-//! Links that are bad without being cut: slow ones, ones that change bytes, ones that break.
+//! Degrades links without cutting them: delays traffic, corrupts bytes, or resets connections.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use rand_chacha::ChaCha8Rng;
 use super::{Begun, Fault, pick};
 use crate::cluster::{Cluster, Weather};
 
-/// Bad weather comes in one kind at a time.
+/// The registry key that the delay and corruption faults share, so that only one of them is active at a time.
 const WEATHER: &str = "weather";
 
-/// Delays that are random for each piece and each connection: what is sent on two connections arrives in
-/// another order, and 64 KiB at a time make a link with a bandwidth.
+/// Adds a random delay to each chunk of each connection. Data on different connections is thus reordered, and chunks of
+/// at most 64 KiB limit the bandwidth.
 pub(super) struct SlowNetwork;
 
 #[async_trait]
@@ -26,7 +26,7 @@ impl Fault for SlowNetwork {
     }
 
     fn about(&self) -> &'static str {
-        "all links, or those of some nodes, are late by up to 200 ms, and connections overtake each other"
+        "all links, or those of some nodes, are delayed by up to 200 ms, and connections overtake each other"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -43,7 +43,7 @@ impl Fault for SlowNetwork {
     }
 }
 
-/// The checksums of TCP do not find everything, and a switch may change a packet and sum it up anew.
+/// Flips bits in transit. TCP checksums miss some errors, and a switch may corrupt a packet and recompute its checksum.
 pub(super) struct CorruptBytes;
 
 #[async_trait]
@@ -53,7 +53,7 @@ impl Fault for CorruptBytes {
     }
 
     fn about(&self) -> &'static str {
-        "single bits arrive wrong on all links, or on those of some nodes"
+        "single bits are flipped on all links, or on those of some nodes"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -66,7 +66,7 @@ impl Fault for CorruptBytes {
             corrupt: 1.0 / f64::from(pieces),
             ..Weather::default()
         };
-        bad_weather(cluster, dice, &weather, &format!("one piece of {pieces}")).await
+        bad_weather(cluster, dice, &weather, &format!("one chunk in {pieces}")).await
     }
 }
 
@@ -97,7 +97,7 @@ async fn bad_weather(
     }))
 }
 
-/// From whom to whom: each link that begins or ends at one of these nodes.
+/// Returns each directed link `(from, to)` that starts or ends at one of these nodes.
 fn links_of(cluster: &Cluster, nodes: &[u64]) -> Vec<(u64, u64)> {
     let ids = cluster.ids();
     let all = ids.iter().flat_map(|from| ids.iter().map(|to| (*from, *to)));
@@ -114,7 +114,7 @@ impl Fault for ResetConnections {
     }
 
     fn about(&self) -> &'static str {
-        "connections between nodes break, at both ends and in the middle of whatever they carry"
+        "connections between nodes are reset at both ends, even in the middle of a transfer"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -126,6 +126,6 @@ impl Fault for ResetConnections {
         for (from, to) in links_of(cluster, &victims.ids) {
             cluster.network().reset(from, to);
         }
-        Ok(Some(Begun::over(format!("those of {}", victims.what), victims.ids)))
+        Ok(Some(Begun::over(format!("links of {}", victims.what), victims.ids)))
     }
 }

@@ -1,5 +1,5 @@
-//! The membership changes while other things are broken: a node comes, a node goes, one takes the place of
-//! another. In the end there are as many as before.
+//! Changes the membership while other faults are active, by adding, removing or replacing a node. Afterwards the
+//! cluster has its original size.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ pub(super) struct Membership;
 
 #[derive(Debug, Clone, Copy)]
 enum How {
-    /// First another node, then without this one.
+    /// Add a new node first, then remove the old one.
     AddThenRemove,
     RemoveThenAdd,
     Replace,
@@ -38,7 +38,7 @@ impl Fault for Membership {
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
         match cluster.ids().len() >= 3 {
             true => Ok(()),
-            false => Err("fewer than three nodes cannot do without one".to_owned()),
+            false => Err("removing a node needs at least three nodes".to_owned()),
         }
     }
 
@@ -46,7 +46,7 @@ impl Fault for Membership {
         let Some(change) = cluster.book.try_change() else {
             return Ok(None);
         };
-        // It ends by itself when it is no member any more.
+        // The node exits on its own once it has been removed.
         let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
             return Ok(None);
         };
@@ -65,7 +65,7 @@ impl Fault for Membership {
                 How::RemoveThenAdd => &[Wish::remove(old), Wish::add()],
                 How::Replace => &[Wish::replace(old)],
             };
-            // One right for all of it: in between the cluster is of another size than it should be.
+            // Hold the lock across all steps, because between them the cluster has the wrong size.
             for wish in steps {
                 wish.fulfil(&changed, &change).await?;
             }
@@ -74,13 +74,13 @@ impl Fault for Membership {
         });
         Ok(Some(Begun {
             what: match how {
-                How::AddThenRemove => format!("a new node comes, then goes {}", victim.what),
-                How::RemoveThenAdd => format!("{} goes, then a new node comes", victim.what),
-                How::Replace if dead => format!("a new node for {}, which is dead", victim.what),
-                How::Replace => format!("a new node for {}, which lives", victim.what),
+                How::AddThenRemove => format!("add a node, then remove {}", victim.what),
+                How::RemoveThenAdd => format!("remove {}, then add a node", victim.what),
+                How::Replace if dead => format!("replace {} (killed first)", victim.what),
+                How::Replace => format!("replace {} (still running)", victim.what),
             },
             nodes: vec![old],
-            // It goes on by itself, and the next one waits for it.
+            // The change continues in the background, and no other change starts until it is done.
             lasts: pick::between(dice, 1000, 3000),
             heal: async { Ok(()) }.boxed(),
         }))

@@ -1,8 +1,8 @@
-//! What is done to a cluster: each kind of fault is made, lasts, and is healed.
+//! The faults that can be injected into a cluster. Each one is started, lasts for a while, and is healed.
 //!
-//! One concept a file. Faults overlap: whoever makes one first claims in the cluster's [`Book`] what it is
-//! about to break, so that two faults do not pull at one process, and never more disks are damaged than
-//! the cluster can do without. [`heal_all`] ends what is left of all of them.
+//! Each file holds one family of faults. Faults can overlap, so each one first claims its nodes in the cluster's
+//! [`Book`]. This keeps two faults from acting on the same process, and limits damaged disks to a minority.
+//! [`heal_all`] cleans up after all faults.
 
 mod book;
 mod clock_jump;
@@ -37,20 +37,20 @@ pub use self::book::Book;
 pub use self::heal::{heal_all, unexpected_ends};
 use crate::cluster::Cluster;
 
-/// A fault that was made.
+/// A fault that has been injected.
 pub struct Begun {
-    /// For people and for the history, for example `node 2, which leads`.
+    /// A description for reports and the history, for example `node 2, which leads`.
     pub what: String,
     pub nodes: Vec<u64>,
-    /// Until it is to be healed. Zero for what is over at once.
+    /// The time until the fault should be healed. Zero for an instantaneous fault.
     pub lasts: Duration,
-    /// Ends it: the nodes are on their way to be well again. Does not wait until they are: what takes longer
-    /// goes on by itself, and [`heal_all`] waits for it.
+    /// A future that ends the fault, without waiting for the nodes to recover. Slower repairs continue in the
+    /// background, and [`heal_all`] waits for them.
     pub heal: BoxFuture<'static, Result<()>>,
 }
 
 impl Begun {
-    /// What is over at once.
+    /// Returns an instantaneous fault, which needs no healing.
     fn over(what: String, nodes: Vec<u64>) -> Self {
         Self {
             what,
@@ -63,23 +63,23 @@ impl Begun {
 
 #[async_trait]
 pub trait Fault: Send + Sync {
-    /// As it is named on the command line, in the history and in reports, for example `kill`.
+    /// Returns the fault's name on the command line, in the history and in reports, for example `kill`.
     fn kind(&self) -> &'static str;
 
-    /// One line: what is done.
+    /// Returns a one-line description of the fault.
     fn about(&self) -> &'static str;
 
-    /// Why it cannot be made on this machine or on this cluster.
+    /// Returns an error with the reason if the fault cannot be injected on this machine or cluster.
     fn permitted(&self, _cluster: &Cluster) -> Result<(), String> {
         Ok(())
     }
 
-    /// Makes it, with whatever `dice` says. None: not at this moment, because of what is broken already
-    /// (a majority must stay able to recover, and acknowledged data must stay on a majority of disks).
+    /// Injects the fault, using `dice` for all random choices. Returns `None` if other active faults rule it out at the
+    /// moment: a majority must remain able to recover, and acknowledged data must stay on a majority of disks.
     async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>>;
 }
 
-/// Every kind of fault there is, those first that need least.
+/// Returns all kinds of faults, roughly starting with those that need the least from the machine.
 pub fn all() -> Vec<Box<dyn Fault>> {
     use self::partition::Shape;
     vec![
@@ -122,7 +122,7 @@ mod tests {
         let kinds: Vec<&str> = all().iter().map(|fault| fault.kind()).collect();
         for (at, kind) in kinds.iter().enumerate() {
             assert!(kind.chars().all(|c| c == '-' || c.is_ascii_lowercase()), "{kind}");
-            assert!(!kinds[..at].contains(kind), "{kind} stands twice");
+            assert!(!kinds[..at].contains(kind), "{kind} is listed twice");
         }
     }
 }

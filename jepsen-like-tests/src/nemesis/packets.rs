@@ -1,4 +1,4 @@
-//! Packets that get lost on their way to a node: some of all, or all of its clients'.
+//! Drops packets on their way to a node: either a fraction of all packets, or all packets from clients.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl Fault for PacketLoss {
     }
 
     fn about(&self) -> &'static str {
-        "of the packets to all nodes, or to some, 5 to 40 % get lost"
+        "5 to 40 % of the packets to some or all nodes are dropped"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -36,7 +36,7 @@ impl Fault for PacketLoss {
         }
         let (cluster, ids) = (cluster.clone(), victims.ids.clone());
         Ok(Some(Begun {
-            what: format!("{percent} % of those to {}", victims.what),
+            what: format!("{percent} % of the packets to {}", victims.what),
             nodes: victims.ids,
             lasts: pick::between(dice, 1000, 5000),
             heal: async move { ids.iter().try_for_each(|id| cluster.keep_packets(*id, share)) }.boxed(),
@@ -53,7 +53,7 @@ impl Fault for LeaderFromClients {
     }
 
     fn about(&self) -> &'static str {
-        "the leader hears its peers, but no client"
+        "the leader is cut off from clients, not from its peers"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {

@@ -1,4 +1,5 @@
-//! Nodes that do not hear each other: packets between them are dropped, or wait, as TCP makes bytes wait.
+//! Partitions the network. Packets between the separated nodes are dropped, or a proxy holds their bytes back as TCP
+//! would.
 
 use std::sync::Arc;
 
@@ -12,18 +13,18 @@ use rand_chacha::ChaCha8Rng;
 use super::{Begun, Fault, pick};
 use crate::cluster::Cluster;
 
-/// Who does not hear whom.
+/// The pattern of links that a partition cuts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Shape {
     /// A minority and a majority.
     Halves,
-    /// Each hears only the two beside it: of five everybody has a majority, and no two the same one.
+    /// Each node reaches only its two neighbours. With five nodes, each one sees a different majority.
     Ring,
-    /// Two halves that only one node hears, which both of them hear.
+    /// Two halves are cut off from each other, and one node can reach both.
     Bridge,
-    /// Some are not heard by others, but hear them.
+    /// Links between some nodes and the rest are cut in one direction only.
     OneWay,
-    /// The leader alone.
+    /// The leader is cut off from all other nodes.
     Leader,
 }
 
@@ -43,18 +44,18 @@ impl Fault for Partition {
 
     fn about(&self) -> &'static str {
         match self.0 {
-            Shape::Halves => "a minority and a majority do not hear each other",
-            Shape::Ring => "each node hears only its two neighbours",
-            Shape::Bridge => "two halves hear each other only by way of one node",
-            Shape::OneWay => "what some nodes send does not arrive, while they hear the others",
+            Shape::Halves => "a minority and a majority are cut off from each other",
+            Shape::Ring => "each node reaches only its two neighbours",
+            Shape::Bridge => "two halves are cut off from each other, but one node reaches both",
+            Shape::OneWay => "links between some nodes and the rest are cut in one direction",
             Shape::Leader => "the leader is cut off from its peers, not from clients",
         }
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
-        // Of three in a ring everybody hears everybody; a bridge between two halves of one node cuts one link.
+        // A ring of three nodes is fully connected. A bridge does work with three nodes, where it cuts one link.
         if self.0 == Shape::Ring && cluster.ids().len() < 4 {
-            return Err("a ring of fewer than four nodes is whole".to_owned());
+            return Err("a ring of fewer than four nodes cuts no link".to_owned());
         }
         cluster.has_breakable_links()
     }
@@ -80,7 +81,7 @@ impl Fault for Partition {
     }
 }
 
-/// From whom to whom nothing arrives, in a cluster of these nodes in their random order.
+/// Returns the directed links `(from, to)` to cut, or `None` if there are none. `ids` must already be shuffled.
 fn cuts(shape: Shape, ids: &[u64], leader: Option<u64>, dice: &mut ChaCha8Rng) -> Option<Vec<(u64, u64)>> {
     let both = |a: &[u64], b: &[u64]| -> Vec<(u64, u64)> {
         a.iter()
@@ -105,7 +106,7 @@ fn cuts(shape: Shape, ids: &[u64], leader: Option<u64>, dice: &mut ChaCha8Rng) -
             both(one, other)
         }
         Shape::OneWay => {
-            // As often a single node, the leader among them, as a minority.
+            // Pick the leader in 30 % of the cases, and otherwise between one node and a minority.
             let deaf = match leader.filter(|_| dice.random_bool(0.3)) {
                 Some(leader) => vec![leader],
                 None => ids[..dice.random_range(1..=minority)].to_vec(),
@@ -132,7 +133,7 @@ fn told(shape: Shape, ids: &[u64], leader: Option<u64>, cuts: &[(u64, u64)]) -> 
             format!("{few:?} from {many:?}")
         }
         Shape::Ring => format!("the ring {ids:?}"),
-        Shape::Bridge => format!("node {} hears all, {:?} and the rest do not hear each other", ids[0], {
+        Shape::Bridge => format!("node {} reaches all, {:?} and the rest are cut off from each other", ids[0], {
             let halves = &ids[1..];
             &halves[..halves.len() / 2]
         }),

@@ -1,5 +1,5 @@
-//! Processes stand still, as on a machine that is moved or out of memory: their sockets stay open, and when
-//! they go on they do not know how late it is.
+//! Pauses processes, as happens when a machine is migrated or runs out of memory. Their sockets stay open, and when
+//! they resume they are unaware of the pause.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ impl Fault for Pause {
     }
 
     fn about(&self) -> &'static str {
-        "SIGSTOP for longer than an election takes, and often longer than a lock of 2 s lives"
+        "SIGSTOP for longer than an election takes, and often longer than a lock ttl of 2 s"
     }
 
     async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
@@ -31,7 +31,7 @@ impl Fault for Pause {
         };
         for (at, id) in victims.ids.iter().enumerate() {
             let Err(error) = cluster.pause(*id) else { continue };
-            // Nobody else would let those before it go on.
+            // Resume the nodes that were already paused, because nothing else would.
             for paused in &victims.ids[..at] {
                 cluster.resume(*paused)?;
             }

@@ -1,4 +1,4 @@
-//! Whom a fault hits.
+//! Chooses the nodes that a fault affects.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,24 +10,25 @@ use rand_chacha::ChaCha8Rng;
 use super::book::{Claim, Ends};
 use crate::cluster::Cluster;
 
-/// How often one more node is broken although a minority is already.
+/// The probability of breaking another node when the largest possible minority is already broken.
 const BEYOND_A_MINORITY: f64 = 0.25;
 
-/// A node that is hit, and how that is told.
+/// The node that a fault affects, with a description for reports.
 #[derive(Debug, Clone)]
 pub(super) struct Victim {
     pub(super) id: u64,
     pub(super) what: String,
 }
 
-/// Nodes that are hit, and how that is told.
+/// The nodes that a fault affects, with a description for reports.
 #[derive(Debug, Clone)]
 pub(super) struct Victims {
     pub(super) ids: Vec<u64>,
     pub(super) what: String,
 }
 
-/// Of the nodes that are free, the leader, a follower, any one, or a minority. None: none of those is free.
+/// Picks the leader, a follower, any one node, or a minority from `free`. Returns `None` if `free` has no node of the
+/// chosen kind.
 pub(super) async fn some(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng) -> Option<Victims> {
     let leader = cluster.leader_now().await;
     let pick = dice.random_range(0..4);
@@ -52,10 +53,10 @@ pub(super) async fn some(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng)
     })
 }
 
-/// Any one of the nodes that are free.
+/// Picks one node from `free`.
 pub(super) async fn one(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng) -> Option<Victim> {
     let leader = cluster.leader_now().await;
-    // The leader as often as any follower at all: more depends on it.
+    // Pick the leader at least half of the time, because more depends on it.
     let id = match leader.filter(|id| free.contains(id) && dice.random_bool(0.5)) {
         Some(leader) => leader,
         None => *free.choose(dice)?,
@@ -66,21 +67,21 @@ pub(super) async fn one(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng) 
     })
 }
 
-/// As [`some`], of the nodes at which nobody is at work; from now on somebody is.
+/// Picks unclaimed nodes as [`some`] does, and claims them.
 pub(super) async fn claim_some(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, ends: Ends) -> Option<(Victims, Claim)> {
     let victims = some(cluster, &free(cluster, dice), dice).await?;
     let claim = cluster.book.claim(&victims.ids, ends)?;
     Some((victims, claim))
 }
 
-/// As [`claim_some`], but of a single node.
+/// Like [`claim_some`], but picks a single node.
 pub(super) async fn claim_one(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, ends: Ends) -> Option<(Victim, Claim)> {
     let victim = one(cluster, &free(cluster, dice), dice).await?;
     let claim = cluster.book.claim(&[victim.id], ends)?;
     Some((victim, claim))
 }
 
-/// All nodes, which `all` names, or as [`some`] any of them.
+/// Picks either all nodes, described by `all`, or some nodes as [`some`] does.
 pub(super) async fn all_or_some(cluster: &Cluster, dice: &mut ChaCha8Rng, all: &str) -> Victims {
     let ids = cluster.ids();
     let some = match dice.random_bool(0.5) {
@@ -93,7 +94,7 @@ pub(super) async fn all_or_some(cluster: &Cluster, dice: &mut ChaCha8Rng, all: &
     })
 }
 
-/// `node 2, which leads, and node 3`.
+/// Describes the nodes, for example `node 2, which leads and node 3`.
 pub(super) fn told(ids: &[u64], leader: Option<u64>) -> String {
     let words: Vec<String> = ids
         .iter()
@@ -105,13 +106,13 @@ pub(super) fn told(ids: &[u64], leader: Option<u64>) -> String {
     words.join(" and ")
 }
 
-/// At random, in milliseconds.
+/// Returns a random duration between the two bounds, inclusive.
 pub(super) fn between(dice: &mut ChaCha8Rng, least_ms: u64, most_ms: u64) -> Duration {
     Duration::from_millis(dice.random_range(least_ms..=most_ms))
 }
 
-/// The nodes at whose process and disk nobody is at work and that run. Mostly none while a minority is broken
-/// already: a cluster that seldom has a majority does little that could go wrong.
+/// Returns the running, unclaimed nodes. Usually returns none if the largest possible minority is already claimed,
+/// because a cluster that rarely has a majority does too little work to reveal bugs.
 pub(super) fn free(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Vec<u64> {
     let all = cluster.ids();
     let minority = (all.len().saturating_sub(1)) / 2;

@@ -1,4 +1,4 @@
-//! The plug is pulled: the process ends, and with it everything that was written and not synced.
+//! Simulates a power cut: the process dies, and all writes that were not synced are lost.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl Fault for Power {
     }
 
     fn about(&self) -> &'static str {
-        "power loss of a node: what it had not synced is gone"
+        "power loss of a node: its unsynced writes are lost"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {

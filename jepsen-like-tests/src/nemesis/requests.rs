@@ -1,5 +1,5 @@
-//! What an operator asks for at a bad moment: a snapshot, after which the log that it covers goes; and
-//! another leader.
+//! Sends an operator's requests at random moments: a snapshot, which also purges the log that it covers, or a
+//! leadership transfer.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::{Begun, Fault};
 use crate::cluster::Cluster;
 use crate::http::Call;
 
-/// How long the one who asks waits for the answer.
+/// The time-out of each request.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
 pub(super) struct Snapshot;
@@ -71,12 +71,12 @@ impl Fault for Transfer {
         let Some(answer) = cluster.try_send(*via, call, ANSWERED_WITHIN).await else {
             return Ok(None);
         };
-        // Refused: nothing has been handed over.
+        // The request was refused, so leadership was not transferred.
         if !(200..300).contains(&answer.status) {
             return Ok(None);
         }
         let what = format!(
-            "from node {leader} to node {to}, asked of node {via}: {}",
+            "from node {leader} to node {to}, requested via node {via}: {}",
             answer.status
         );
         Ok(Some(Begun::over(what, vec![leader, *to])))

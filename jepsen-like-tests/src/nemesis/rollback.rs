@@ -1,8 +1,8 @@
-//! A node's directory is copied, the node goes on, and then the copy is put back. The node must never be ready again, and a
-//! new node takes its place.
+//! Copies a node's data directory, lets the node continue, and then restores the copy. The node must never become ready
+//! again, and a new node replaces it.
 //!
-//! The copy is put back only after every other node has stored that the node had more. So whatever else is broken, any
-//! node that it meets knows.
+//! The copy is restored only after every other node has stored that the node got further than the copy. So any peer
+//! that the node contacts detects the rollback, whatever else is broken.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -21,9 +21,11 @@ use crate::cluster::{Cluster, node_of};
 use crate::http::Call;
 use crate::wait::Patience;
 
-/// If other faults keep the nodes from learning more for this long, the copy is not put back.
+/// The time-out for the other nodes to store the node's progress. If other faults prevent that, the copy is not
+/// restored.
 const KNOWN_WITHIN: Duration = Duration::from_secs(30);
-/// A node that other faults have cut off cannot learn that it is refused. It is replaced after this time all the same.
+/// How long to wait for the node to be refused and exit. It is then replaced anyway, because a node that other faults
+/// have cut off cannot learn that it is refused.
 const REFUSED_WITHIN: Duration = Duration::from_secs(10);
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 
@@ -36,7 +38,7 @@ impl Fault for Rollback {
     }
 
     fn about(&self) -> &'static str {
-        "a node's directory is put back from an older copy; later the node is replaced"
+        "a node's directory is restored from an older copy; later the node is replaced"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {
@@ -86,9 +88,9 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
     replace(cluster, claim, "an older copy".to_owned()).await
 }
 
-/// Has the node apply an entry that its copy cannot have, and waits until all other nodes have stored that.
+/// Makes the node apply an entry that is newer than its copy, and waits until all other nodes have stored that it did.
 async fn all_know_more(cluster: &Cluster, id: u64) -> Result<()> {
-    let patience = Patience::new("all other nodes know more", KNOWN_WITHIN);
+    let patience = Patience::new("all other nodes store the node's progress", KNOWN_WITHIN);
     let applied = loop {
         match apply_new_entry(cluster, id).await {
             Ok(index) => break Some(index),
@@ -102,7 +104,8 @@ async fn all_know_more(cluster: &Cluster, id: u64) -> Result<()> {
     Ok(())
 }
 
-/// A comparison of the states is an entry of the log, and changes nothing that clients see. Returns its index.
+/// Appends a log entry by requesting a state comparison, which changes nothing that clients see. Returns the entry's
+/// index if the node has applied it.
 async fn apply_new_entry(cluster: &Cluster, id: u64) -> Result<u64> {
     let compared = cluster
         .try_send(id, Call::get("/v1/cluster/verify"), ANSWERED_WITHIN)

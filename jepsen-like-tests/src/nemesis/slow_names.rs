@@ -1,4 +1,4 @@
-//! The name server of the peers' names is slow or down.
+//! Makes the name server that resolves the peers' names slow or unavailable.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ impl Fault for SlowNames {
     }
 
     fn about(&self) -> &'static str {
-        "the name server of the peers' names takes seconds to answer, or fails"
+        "the name server takes seconds to resolve the peers' names, or fails"
     }
 
     fn permitted(&self, cluster: &Cluster) -> Result<(), String> {

@@ -1,5 +1,5 @@
-//! A change of the membership that is made whatever happens meanwhile: leaders fall, answers are lost, nodes
-//! are cut off. It looks at what the cluster says of itself, asks for what is missing, and looks again.
+//! Drives a membership change to completion despite leader failures, lost responses and partitions. It repeatedly reads
+//! the cluster's membership and requests the missing step.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,14 +14,14 @@ use super::heal::look_for_end;
 use crate::cluster::{Cluster, Newcomer, is_under_way, node_of};
 use crate::http::Call;
 
-/// Faults that last some seconds each come and go while it is under way.
+/// The time-out for the whole change. It is long enough to outlast many faults of a few seconds each.
 const FULFILLED_WITHIN: Duration = Duration::from_secs(150);
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(200);
-/// A node that was removed has noticed and ended by then; else it is killed, which changes nothing for others.
+/// How long to wait for a removed node to exit before killing it. Killing it does not affect the other nodes.
 const LEFT_WITHIN: Duration = Duration::from_secs(5);
 
-/// Who is to be a member, and who is not.
+/// A desired membership change: add a node, remove a node, or both.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Wish {
     another: bool,
@@ -29,7 +29,7 @@ pub(super) struct Wish {
 }
 
 impl Wish {
-    /// A new node takes the place of this one, which must have ended or may be killed.
+    /// Returns a change that replaces `old` with a new node. `old` must have exited, or be safe to kill.
     pub(super) fn replace(old: u64) -> Self {
         Self {
             another: true,
@@ -51,15 +51,15 @@ impl Wish {
         }
     }
 
-    /// Sees to it, with the right to change the membership, and answers with the new node. Whoever has claimed
-    /// the old one keeps it until then.
+    /// Performs the change and returns the id of the new node, if there is one. The caller must hold the lock for
+    /// membership changes, and keep its claim on the old node until this returns.
     pub(super) async fn fulfil(self, cluster: &Arc<Cluster>, _change: &Change) -> Result<Option<u64>> {
         let mut new = match self.another {
             true => Some(newcomer(cluster).await?),
             false => None,
         };
         let end = Instant::now() + FULFILLED_WITHIN;
-        let mut seen = "nobody was asked".to_owned();
+        let mut seen = "no node was asked yet".to_owned();
         let mut turn = 0;
         loop {
             match self
@@ -76,7 +76,7 @@ impl Wish {
             }
             turn += 1;
             if Instant::now() > end {
-                bail!("{self:?} with {new:?} is not fulfilled within {FULFILLED_WITHIN:?}; at last: {seen}");
+                bail!("{self:?} with {new:?} did not finish within {FULFILLED_WITHIN:?}; last result: {seen}");
             }
             tokio::time::sleep(LOOK_AGAIN_AFTER).await;
         }
@@ -86,7 +86,8 @@ impl Wish {
         Ok(new.map(|(newcomer, _)| newcomer.id()))
     }
 
-    /// Looks whether it is fulfilled; if not, asks one node for what is missing and writes down what came of it.
+    /// Checks whether the change is complete. If it is not, sends the missing request to one node and describes the
+    /// result in `seen`.
     async fn step(
         self,
         cluster: &Arc<Cluster>,
@@ -97,7 +98,7 @@ impl Wish {
         let others = members_to_ask(cluster, new, self.without);
         let told = ask_all(cluster, &others).await;
         let so = |members: &Value| self.is_so(members, new);
-        // One alone may know of a change that is not committed, and will not be.
+        // Require a majority, because a single node may show a change that will never be committed.
         if is_majority(told.iter().filter(|(_, members)| so(members)).count(), &others) {
             let read = Call::get("/v1/rooms?limit=1");
             let committed = cluster.try_send(told[turn % told.len()].0, read, ANSWERED_WITHIN).await;
@@ -108,7 +109,7 @@ impl Wish {
                 false => Step::Again,
             });
         }
-        // One after the other: some of them may know less, or be cut off.
+        // Rotate through the nodes, because some may be out of date or cut off.
         let Some((via, members)) = told.get(turn % told.len().max(1)) else {
             *seen = format!("none of the nodes {others:?} answers");
             return Ok(Step::Again);
@@ -126,8 +127,8 @@ impl Wish {
             && !cluster.node(new.id()).process().runs()
             && (busy || node_of(members, new.id()).is_some())
         {
-            // From now on the cluster expects it, in the place that it was asked to give it. It should not have
-            // ended since it was started.
+            // The cluster expects the new node at its registered address, so start it. If it was started before and has
+            // exited, record that as unexpected.
             look_for_end(cluster, new.id());
             cluster.restart(new.id())?;
         }
@@ -150,7 +151,7 @@ impl Wish {
         Ok(Step::Again)
     }
 
-    /// Whether it is fulfilled, as this answer to `/v1/cluster` tells.
+    /// Returns whether this `/v1/cluster` response shows the change as complete.
     fn is_so(self, members: &Value, new: Option<&Newcomer>) -> bool {
         let entered = new.is_none_or(|new| votes(members, new.id()));
         let left = self.without.is_none_or(|old| node_of(members, old).is_none());
@@ -158,7 +159,7 @@ impl Wish {
     }
 }
 
-/// What one look has shown.
+/// The result of one call to `step`.
 enum Step {
     Done,
     Again,
@@ -166,15 +167,16 @@ enum Step {
     Stranded,
 }
 
-/// A node that is to come, which nobody else starts or kills.
+/// Prepares a new node and claims it, so that no other fault starts or kills it.
 async fn newcomer(cluster: &Arc<Cluster>) -> Result<(Newcomer, Option<Claim>)> {
     let newcomer = cluster.prepare_another().await?;
     let claim = cluster.book.claim(&[newcomer.id()], Ends::AreDefects);
     Ok((newcomer, claim))
 }
 
-/// The leader that was about to take it in has fallen before that was committed, and the node was started anew since:
-/// what it was sent is in its directory, and of which cluster that is it does not know any more.
+/// Returns whether the new node was refused because its data directory is not empty. That happens if the leader fails
+/// before the node's addition is committed, and the node then restarts: it has received data, but has forgotten which
+/// cluster the data belongs to.
 fn is_stranded(members: &Value, new: u64) -> bool {
     let changes = members["changes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let refused = changes.iter().any(|change| {
@@ -184,7 +186,7 @@ fn is_stranded(members: &Value, new: u64) -> bool {
     refused && node_of(members, new).is_none()
 }
 
-/// What those of them tell that answer.
+/// Fetches `/v1/cluster` from these nodes and returns the successful responses.
 async fn ask_all(cluster: &Cluster, ids: &[u64]) -> Vec<(u64, Value)> {
     let asked: Vec<_> = ids
         .iter()
@@ -202,7 +204,7 @@ fn is_majority(count: usize, ids: &[u64]) -> bool {
     count * 2 > ids.len()
 }
 
-/// Nodes that may know: not the one that comes, nor the one that goes.
+/// Returns the nodes to ask about the membership: all except those being added or removed.
 fn members_to_ask(cluster: &Cluster, new: Option<&Newcomer>, old: Option<u64>) -> Vec<u64> {
     let mut ids = cluster.ids();
     ids.retain(|id| Some(*id) != old && new.is_none_or(|new| new.id() != *id));
@@ -213,11 +215,11 @@ fn votes(members: &Value, id: u64) -> bool {
     node_of(members, id).is_some_and(|node| node["role"] == "voter") && !is_under_way(members, id)
 }
 
-/// The node is no member any more: its process ends, by itself if it hears of it, and its disk is given back.
+/// Cleans up a removed node: waits for it to exit, kills it if it does not, and discards its disk.
 async fn leave(cluster: &Cluster, old: u64) {
     let node = cluster.node(old);
     if node.process().runs() {
-        // A damaged one may be in any state.
+        // Ignore the result, because a damaged node may be in any state.
         let _ = node.process().wait_end(LEFT_WITHIN).await;
     }
     if node.process().runs() {

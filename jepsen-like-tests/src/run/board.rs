@@ -1,4 +1,4 @@
-//! What is going on, for whoever looks on: written by the run, read by the progress.
+//! Holds the live status of a run. The run updates it, and the progress display reads it.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -6,23 +6,23 @@ use std::time::{Duration, Instant};
 
 #[derive(Debug, Default)]
 pub struct Board {
-    /// Held for a look or a note, never across an await.
+    /// Locked only for one read or update, never across an await.
     shown: Mutex<Shown>,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct Shown {
-    /// In words: "clients at work", "draining", …
+    /// The current phase, for example "clients at work" or "draining".
     pub phase: String,
-    /// When the clients stop, if they are at work.
+    /// The time at which the clients will stop, or `None` if they are not running.
     pub until: Option<Instant>,
     pub faults: u64,
-    /// What is broken now, by the number of the fault.
+    /// A description of each active fault, by fault id.
     pub broken: BTreeMap<u64, String>,
 }
 
 impl Shown {
-    /// Until the clients stop, if they are at work.
+    /// Returns the time until the clients stop, or `None` if they are not running.
     pub fn left(&self) -> Option<Duration> {
         Some(self.until?.saturating_duration_since(Instant::now()))
     }
@@ -37,7 +37,7 @@ impl Board {
         note(&mut self.shown.lock().expect("no holder of this lock panics"));
     }
 
-    /// What is done from now on.
+    /// Sets the current phase.
     pub fn phase(&self, phase: &str) {
         self.note(|shown| phase.clone_into(&mut shown.phase));
     }

@@ -1,4 +1,4 @@
-//! Makes the faults of a plan on a cluster, heals each when its time is over, and lets the cluster rest in between.
+//! Injects the faults of a plan, heals each one when its time is up, and leaves fault-free periods between rounds.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,21 +16,21 @@ use crate::nemesis::{Begun, Fault};
 use crate::wait::eventually;
 use crate::workloads::Stage;
 
-/// A fault that takes longer to make, or to undo, is given up and told.
+/// The time-out for injecting or healing a fault. Exceeding it is reported as an error.
 const MAKING_MAX: Duration = Duration::from_secs(60);
-/// Before the first fault and after each round nothing is broken for so long.
+/// The minimum length of the fault-free period before the first fault and after each round.
 const QUIET_TIME: Duration = Duration::from_secs(2);
-/// Writes that must be acknowledged in each quiet time, and until when: an election and the restart of a node on
-/// a busy machine are far within it.
+/// The number of writes that must be acknowledged within `QUIET_WITHIN` in each fault-free period. That time-out easily
+/// covers an election and a node restart on a busy machine.
 const QUIET_WRITES: u64 = 20;
 const QUIET_WITHIN: Duration = Duration::from_secs(60);
-/// When no kind can be made at this moment, something is healing.
+/// The delay before trying again when no fault can be injected, usually because an earlier one is still healing.
 const AGAIN_AFTER: Duration = Duration::from_millis(250);
 
-/// What is to be broken, until when.
+/// The input of `break_things`: which faults to inject, and until when.
 pub struct Order {
     pub stage: Arc<Stage>,
-    /// Those that are permitted here.
+    /// The faults that this machine permits.
     pub faults: Vec<Arc<dyn Fault>>,
     pub plan: Plan,
     pub until: Instant,
@@ -39,32 +39,32 @@ pub struct Order {
     pub board: Arc<Board>,
 }
 
-/// What came of it, besides what the history says.
+/// The results of `break_things` that the history does not record.
 #[derive(Debug, Default)]
 pub struct Broken {
-    /// Faults that could not be made or undone, and why.
+    /// The errors from injecting or healing faults.
     pub troubles: Vec<String>,
-    /// Times in which the cluster was to go on and did not.
+    /// The fault-free periods in which the cluster made too little progress.
     pub standstills: Vec<String>,
-    /// How often each kind said "not at this moment".
+    /// How often each kind of fault could not be injected at the chosen moment.
     pub declined: BTreeMap<&'static str, u64>,
 }
 
-/// A fault that was undone: its number, its kind, and what went wrong.
+/// A healed fault's id and kind, and the result of healing it.
 type Healed = (u64, &'static str, Result<(), String>);
 
 struct Breaker {
     order: Order,
     broken: Broken,
-    /// The next number of a fault or a quiet time.
+    /// The id of the next fault or fault-free period.
     next: u64,
     open: JoinSet<Healed>,
     kinds: BTreeMap<u64, &'static str>,
-    /// Tells those that wait for their end that it is now.
+    /// Signals all active faults to heal immediately.
     heal_now: watch::Sender<bool>,
 }
 
-/// Goes on until the time is over or the run is to stop; then everything is healed.
+/// Injects faults until the time is up or the run is stopped, and then heals the active ones.
 pub async fn break_things(order: Order) -> Broken {
     let mut breaker = Breaker {
         order,
@@ -83,7 +83,7 @@ pub async fn break_things(order: Order) -> Broken {
     }
     breaker.heal_now.send_replace(true);
     breaker.all_healed().await;
-    // What comes after the last fault is of interest as well.
+    // Also check that the cluster makes progress after the last fault.
     if breaker.broken.standstills.is_empty() {
         breaker.quiet().await;
     }
@@ -115,7 +115,7 @@ impl Breaker {
         }
     }
 
-    /// Waits, at most until the run is over, and takes note of what has healed meanwhile.
+    /// Waits for `time` or until the run is over, and records the faults that heal meanwhile.
     async fn wait(&mut self, time: Duration) {
         self.wait_until((Instant::now() + time).min(self.order.until)).await;
     }
@@ -131,7 +131,7 @@ impl Breaker {
         }
     }
 
-    /// Makes the rarest fault that can be made now.
+    /// Injects the least used kind of fault that is possible at the moment. Returns `false` if none is.
     async fn make_one(&mut self) -> bool {
         for kind in self.order.plan.order() {
             let fault = self.order.faults[kind].clone();
@@ -148,8 +148,8 @@ impl Breaker {
                     return true;
                 }
                 Ok(Ok(None)) => *self.broken.declined.entry(fault.kind()).or_default() += 1,
-                Ok(Err(error)) => self.trouble(format!("{} could not be made: {error:#}", fault.kind())),
-                Err(_) => self.trouble(format!("{} was not made within {MAKING_MAX:?}", fault.kind())),
+                Ok(Err(error)) => self.trouble(format!("{} could not be injected: {error:#}", fault.kind())),
+                Err(_) => self.trouble(format!("{} was not injected within {MAKING_MAX:?}", fault.kind())),
             }
         }
         false
@@ -164,7 +164,7 @@ impl Breaker {
         self.open.spawn(async move {
             tokio::select! {
                 () = tokio::time::sleep(begun.lasts) => {}
-                // The sender is gone only when nobody waits for this task any more.
+                // Ignore the error: the sender is dropped only when nothing waits for this task any more.
                 _ = heal_now.wait_for(|now| *now) => {}
             }
             let healed = tokio::time::timeout(MAKING_MAX, begun.heal).await;
@@ -195,7 +195,7 @@ impl Breaker {
         }
     }
 
-    /// A time in which nothing is broken and the cluster must be seen to work.
+    /// Runs a fault-free period, in which the cluster must acknowledge writes.
     async fn quiet(&mut self) {
         let id = self.take_number();
         spells::begin(self.history(), QUIET, id, "", &[], self.history().now_ns());

@@ -1,4 +1,4 @@
-//! After the faults: the cluster must come together again by itself, within a deadline.
+//! Checks that the cluster recovers on its own, within a deadline, after the last fault.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,14 +10,14 @@ use crate::cluster::Cluster;
 use crate::http::Call;
 use crate::wait::eventually;
 
-/// From the end of the last fault until all nodes are ready, take writes and have the same state. A node that
-/// replays a long log, or is sent a snapshot, on a busy machine is within it.
+/// The time-out for all nodes to become ready, accept writes and reach the same state after the last fault. It covers
+/// replaying a long log or receiving a snapshot on a busy machine.
 pub const CONVERGE_WITHIN: Duration = Duration::from_secs(120);
-/// Where the writes go that show that each node takes them.
+/// The room for the test write to each node.
 const ROOM: &str = "converged";
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Waits until all nodes are ready, each takes a write, and all have identical state hashes. Says how long it took.
+/// Waits until all nodes are ready, each accepts a write, and all have the same state hash. Returns the time taken.
 pub async fn converge(cluster: &Arc<Cluster>) -> Result<Duration> {
     let begun = Instant::now();
     let left = || CONVERGE_WITHIN.saturating_sub(begun.elapsed());
@@ -35,11 +35,11 @@ pub async fn converge(cluster: &Arc<Cluster>) -> Result<Duration> {
             .with_context(|| format!("node {id}"))?;
     }
     for id in cluster.ids() {
-        eventually("the node takes a write", left(), async || write(cluster, id).await)
+        eventually("the node accepts a write", left(), async || write(cluster, id).await)
             .await
             .with_context(|| format!("node {id}"))?;
     }
-    // A node that still catches up is no difference; one that stays different is.
+    // Retry, because a node may still be catching up. Only a lasting difference is a failure.
     let same = async || cluster.verify().await.map_err(|error| format!("{error:#}"));
     eventually("all nodes have the same state", left(), same).await?;
     Ok(begun.elapsed())

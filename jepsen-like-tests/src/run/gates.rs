@@ -1,4 +1,5 @@
-//! Whether a run says anything: one in which little happened, or nothing was broken, is inconclusive.
+//! Decides whether a run is meaningful. A *gate* is a minimum that the run must meet, such as enough operations or
+//! faults. A run that misses one is inconclusive.
 
 use std::collections::BTreeMap;
 
@@ -8,41 +9,42 @@ use super::measure::Measures;
 use super::spells::{QUIET, Spell};
 
 const NS: u64 = 1_000_000_000;
-/// Each selected kind of fault must come so often, if the time allows it.
+/// The number of times each selected kind of fault must occur, if the run is long enough.
 pub const TIMES: u64 = 3;
-/// Before and after a fault operations are counted for so long.
+/// The length of the windows before and after a fault in which writes are counted.
 const BESIDE_NS: u64 = 10 * NS;
-/// A fault that is over at once still has consequences, an election for example: it is looked at for so long.
+/// The minimum length of the "during" window, because even an instantaneous fault has effects such as an election.
 const DURING_NS_MIN: u64 = 5 * NS;
-/// Writes acknowledged before, during and after the faults of each kind, all of them together.
+/// The minimum number of acknowledged writes in each of the windows before, during and after a fault, summed over all
+/// faults of a kind.
 const WRITES: u64 = 10;
-/// In all.
+/// The minimum number of successful operations in a run.
 const OPERATIONS: u64 = 100;
-/// In percent of all operations.
+/// The limit on unknown outcomes, in percent of all operations.
 const UNKNOWN_BELOW: u64 = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Gate {
     pub name: String,
     pub met: bool,
-    /// What was looked at, with figures.
+    /// The measured and required figures, as text.
     pub why: String,
 }
 
-/// What the run was meant to be.
+/// The settings of the run that the gates depend on.
 #[derive(Debug, Clone)]
 pub struct Meant<'a> {
     pub nodes: u64,
-    /// The kinds that were selected and can be made here.
+    /// The selected kinds of faults that this machine permits.
     pub kinds: &'a [String],
     pub seconds: u64,
     pub every_ms: u64,
 }
 
-/// What each checker needed to judge, and how much of each there was.
+/// For each checker, the kinds of operations that it needs and how many of each the history has.
 pub type Judged<'a> = BTreeMap<&'a str, Vec<(&'static str, u64)>>;
 
-/// Over what the history says alone.
+/// Evaluates all gates, using only data from the history.
 pub fn gates(meant: &Meant, measures: &Measures, spells: &[Spell], judged: &Judged) -> Vec<Gate> {
     let mut gates = vec![enough(measures), unknown(measures)];
     for kind in meant.kinds {
@@ -73,7 +75,7 @@ fn enough(measures: &Measures) -> Gate {
     Gate {
         name: "enough operations".to_owned(),
         met: ok >= OPERATIONS,
-        why: format!("{ok} succeeded, {OPERATIONS} are the least"),
+        why: format!("{ok} succeeded, at least {OPERATIONS} are required"),
     }
 }
 
@@ -82,12 +84,12 @@ fn unknown(measures: &Measures) -> Gate {
     Gate {
         name: "few unknown outcomes".to_owned(),
         met: unknown * 100 < all.max(1) * UNKNOWN_BELOW,
-        why: format!("{unknown} of {all} operations, less than {UNKNOWN_BELOW} % is asked for"),
+        why: format!("{unknown} of {all} operations, less than {UNKNOWN_BELOW} % is required"),
     }
 }
 
-/// How often each kind must have come: three times, unless there was no time for it, and once in any case. Half of
-/// the time is left to faults that last and to quiet times.
+/// Returns how often each kind of fault must occur: three times, or less in a short run, but at least once. The
+/// estimate reserves half of the run for the faults' duration and the fault-free periods.
 fn times_asked(meant: &Meant) -> u64 {
     let possible = meant.seconds * 1000 / meant.every_ms.max(1) / 2;
     (possible / meant.kinds.len().max(1) as u64).clamp(1, TIMES)
@@ -102,7 +104,7 @@ fn times(meant: &Meant, kind: &str, times: u64) -> Gate {
     Gate {
         name: format!("{kind} came often enough"),
         met: times >= asked,
-        why: format!("{times} times, {asked} are asked for in {} s{short}", meant.seconds),
+        why: format!("{times} times, {asked} are required in {} s{short}", meant.seconds),
     }
 }
 
@@ -118,13 +120,13 @@ fn around(meant: &Meant, kind: &str, spells: &[&Spell], measures: &Measures) -> 
         during += measures.written_between(begun, healed);
         after += measures.written_between(healed, healed + BESIDE_NS);
     }
-    // While a majority is broken nothing can be acknowledged, and nothing is asked for.
+    // Require no writes during faults that affect a majority, because none can be acknowledged then.
     let majority = meant.nodes / 2 + 1;
     let can_work = spells.iter().any(|spell| (spell.nodes.len() as u64) < majority);
     Gate {
         name: format!("writes before, during and after {kind}"),
         met: before >= WRITES && after >= WRITES && (during >= WRITES || !can_work),
-        why: format!("{before} before, {during} during, {after} after; {WRITES} are the least"),
+        why: format!("{before} before, {during} during, {after} after; at least {WRITES} are required"),
     }
 }
 
@@ -150,7 +152,8 @@ mod tests {
     use super::*;
     use crate::history::{Entry, History, Kind};
 
-    /// A run of 100 seconds in which a write is acknowledged every tenth of a second, but where `stalls` says so.
+    /// Simulates a run of 100 seconds with a write every 100 ms. Each write is acknowledged unless `stalls` returns
+    /// `true`.
     fn measures(stalls: impl Fn(u64) -> bool) -> Measures {
         let clock = std::sync::Arc::new(std::sync::atomic::AtomicU64::new(0));
         let shown = clock.clone();
@@ -177,7 +180,7 @@ mod tests {
         }
     }
 
-    /// The names of the gates that were not met.
+    /// Returns the names of the gates that were not met.
     fn missed(kinds: &[&str], measures: &Measures, spells: &[Spell], judged: u64) -> Vec<String> {
         let kinds: Vec<String> = kinds.iter().map(|kind| (*kind).to_owned()).collect();
         let meant = Meant {
@@ -233,7 +236,7 @@ mod tests {
         let measures = measures(stalled);
         let told = ["writes before, during and after kill"];
         assert_eq!(missed(&["kill"], &measures, &three_kills(), 5), told);
-        // Of a majority nothing else is to be expected.
+        // The same stalls are acceptable if the faults affect a majority.
         let mut spells = three_kills();
         spells
             .iter_mut()

@@ -1,4 +1,4 @@
-//! What a history says about speed: how many operations ended in each second, and how long they took.
+//! Computes throughput and latency from a history.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::checker::operation::{Outcome, operations};
 use crate::history::{Event, is_drain, is_write};
 
 const NS: u64 = 1_000_000_000;
-/// How long after its end a fault's effect on writes is looked for.
+/// How long after a fault is healed a gap in writes is still attributed to it.
 const AFTER_NS: u64 = 10 * NS;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -34,7 +34,7 @@ impl Counts {
     }
 }
 
-/// Of operations that succeeded, in microseconds.
+/// The latency of successful operations, in microseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Latency {
     pub p50_us: u32,
@@ -42,12 +42,12 @@ pub struct Latency {
     pub max_us: u32,
 }
 
-/// One kind of operation.
+/// The statistics of one kind of operation.
 #[derive(Debug, Clone, Default, Serialize)]
 pub struct Measured {
     pub counts: Counts,
     pub latency: Latency,
-    /// By the second in which they ended; none where none succeeded.
+    /// The latency of the operations that completed in each second. `None` for a second in which none succeeded.
     #[serde(skip)]
     pub by_second: Vec<Option<Latency>>,
 }
@@ -56,14 +56,14 @@ pub struct Measured {
 pub struct Measures {
     pub total: Counts,
     pub by_second: Vec<Counts>,
-    /// By the name of the operation.
+    /// The statistics for each operation name.
     pub operations: BTreeMap<String, Measured>,
-    /// When writes were acknowledged, in order.
+    /// The times at which writes were acknowledged, sorted.
     #[serde(skip)]
     written_ns: Vec<u64>,
 }
 
-/// Drains, which come after everything, are not counted.
+/// Computes the statistics of a history. Drains (the final reads) are not counted.
 pub fn measure(events: &[Event]) -> Result<Measures> {
     let mut measures = Measures::default();
     let mut took: BTreeMap<&str, Vec<(usize, u32)>> = BTreeMap::new();
@@ -76,7 +76,7 @@ pub fn measure(events: &[Event]) -> Result<Measures> {
         let measured = entry(&mut measures.operations, name);
         measured.counts.add(outcome);
         measures.total.add(outcome);
-        // One that never ended is counted where it began.
+        // An operation that never completed is counted in the second in which it began.
         let end_ns = operation.end.unwrap_or(operation.begun).time_ns;
         let second = usize::try_from(end_ns / NS).expect("a run has few seconds");
         if measures.by_second.len() <= second {
@@ -99,7 +99,6 @@ pub fn measure(events: &[Event]) -> Result<Measures> {
         let measured = entry(&mut measures.operations, name);
         measured.by_second = vec![None; seconds];
         for same in took.chunk_by(|one, other| one.0 == other.0) {
-            // Within a second they are sorted by what they took.
             measured.by_second[same[0].0] = latency(same.iter().map(|(_, us)| *us).collect());
         }
         measured.latency = latency(took.into_iter().map(|(_, us)| us).collect()).unwrap_or_default();
@@ -126,7 +125,8 @@ fn latency(mut us: Vec<u32>) -> Option<Latency> {
 }
 
 impl Measures {
-    /// The longest time without an acknowledged write from the beginning of the fault until some time after it.
+    /// Returns the longest time without an acknowledged write, from the start of the fault until `AFTER_NS` after its
+    /// end.
     pub fn gap_ns(&self, spell: &Spell) -> u64 {
         let until = spell.healed_ns.unwrap_or(spell.begun_ns).saturating_add(AFTER_NS);
         let from = self.written_ns.partition_point(|time| *time < spell.begun_ns);
@@ -140,7 +140,7 @@ impl Measures {
         longest
     }
 
-    /// How many writes were acknowledged in this time.
+    /// Returns the number of writes acknowledged in `from_ns..to_ns`.
     pub fn written_between(&self, from_ns: u64, to_ns: u64) -> u64 {
         let from = self.written_ns.partition_point(|time| *time < from_ns);
         let upto = self.written_ns.partition_point(|time| *time < to_ns);
@@ -187,7 +187,7 @@ mod tests {
             healed_ns: Some(700_000_000),
             index: 0,
         };
-        // Until the write at 1.9 s; the read between does not count, and the next write came soon.
+        // The gap lasts until the write at 1.9 s. The read at 1.6 s does not count, and the next gap is shorter.
         assert_eq!(measures.gap_ns(&spell), 1_300_000_000);
         assert_eq!(measures.written_between(0, NS), 1);
     }

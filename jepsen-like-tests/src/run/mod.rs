@@ -1,8 +1,8 @@
-//! One torture run from its beginning to its report. Start reading at [`run`].
+//! Executes one torture run, from its start to its report. Start reading at [`run`].
 //!
-//! Clients work while [`breaker`] breaks things by a [`plan`]; then all is healed, the cluster must come together
-//! again ([`converge`]), every room is read from every node, the checkers judge the history, and [`gates`] say
-//! whether enough happened for the verdict to mean anything.
+//! Clients run while [`breaker`] injects faults according to a [`plan`]. Then all faults are healed, the cluster must
+//! recover ([`converge`]), and every room is read from every node. Finally the checkers check the history, and the
+//! [`gates`] decide whether enough happened for the verdict to be meaningful.
 
 pub mod board;
 pub mod breaker;
@@ -41,34 +41,35 @@ use crate::history::{Entry, Event, History};
 use crate::nemesis::Fault;
 use crate::workloads::{Stage, Workload};
 
-/// A client that is told to stop ends what it has begun. Longer than any request may take.
+/// The time-out for clients to finish their current operation when they are stopped. It is longer than any request may
+/// take.
 const CLIENTS_END_WITHIN: Duration = Duration::from_secs(60);
-/// After the last client has ended: a request that it gave up is over on the nodes as well, and what may still
-/// be applied has been.
+/// The delay after healing that lets the nodes finish or apply any requests that the clients abandoned.
 const SETTLE: Duration = Duration::from_secs(3);
-/// Writing out all rooms of all nodes.
+/// The time-out for one workload's final reads from all nodes.
 const DRAIN_WITHIN: Duration = Duration::from_secs(600);
-/// How often nodes are looked at: one that ends by itself may be started again by the next fault.
+/// The interval between checks for exited nodes. It is short, because the next fault may restart a node and hide its
+/// exit.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// What a run is made of. A test may put in its own.
+/// The components of a run. Tests can supply their own.
 pub struct Parts {
     pub cluster: Arc<Cluster>,
     pub workloads: Vec<Box<dyn Workload>>,
-    /// Those that were asked for, permitted here or not.
+    /// The requested faults, including any that this machine does not permit.
     pub faults: Vec<Box<dyn Fault>>,
-    /// Undoes whatever may still be broken.
+    /// The function that undoes all remaining faults.
     pub heal_all: HealAll,
-    /// Nodes that have ended without having been ended, so far, had a panic, or served damaged data; looks at once,
-    /// and remembers.
+    /// The function that checks the nodes and returns all unexpected exits, panics and cases of serving damaged data so
+    /// far.
     pub unexpected_ends: fn(&Cluster) -> Vec<String>,
 }
 
 pub type HealAll = for<'a> fn(&'a Arc<Cluster>) -> BoxFuture<'a, Result<()>>;
 
-/// Runs, judges and writes the report. An error means that the run could not be made at all.
+/// Executes a run, checks its history and writes the report. Returns an error only if the run could not be carried out.
 ///
-/// `stop` ends it early: what is broken is healed, and what was done is judged.
+/// `stop` ends the run early. Faults are still healed, and the history so far is checked.
 pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bool>) -> Result<Outcome> {
     let path = settings.out.join("history.jsonl");
     let history = Arc::new(History::to_file(&path)?);
@@ -98,7 +99,7 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
 
     board.phase("healing");
     if let Err(error) = (parts.heal_all)(&parts.cluster).await {
-        found.doubts.push(format!("not all could be healed: {error:#}"));
+        found.doubts.push(format!("not all faults could be healed: {error:#}"));
     }
     tokio::time::sleep(SETTLE).await;
     board.phase("converging");
@@ -136,7 +137,7 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
     Ok(outcome)
 }
 
-/// What was found out on the way.
+/// The findings collected during a run.
 #[derive(Debug, Default)]
 struct Found {
     failures: Vec<String>,
@@ -144,7 +145,7 @@ struct Found {
     converged_ms: Option<u64>,
 }
 
-/// The faults that can be made here, and why the others cannot.
+/// Returns the faults that this machine permits, and the reason for each one that it does not.
 fn permitted(faults: Vec<Box<dyn Fault>>, cluster: &Cluster) -> (Vec<Arc<dyn Fault>>, BTreeMap<String, String>) {
     let mut usable: Vec<Arc<dyn Fault>> = Vec::new();
     let mut skipped = BTreeMap::new();
@@ -160,7 +161,7 @@ fn permitted(faults: Vec<Box<dyn Fault>>, cluster: &Cluster) -> (Vec<Arc<dyn Fau
     (usable, skipped)
 }
 
-/// Clients at work while things are broken, until the time is over.
+/// Runs the clients and injects faults until the time is up.
 async fn work(
     settings: &Settings,
     stage: &Arc<Stage>,
@@ -228,7 +229,7 @@ impl Found {
     }
 }
 
-/// Each once, though several workloads may name it.
+/// Returns the checkers of these workloads, without duplicates.
 fn checkers(workloads: &[Box<dyn Workload>]) -> Vec<Box<dyn Checker>> {
     let mut checkers: Vec<Box<dyn Checker>> = Vec::new();
     for checker in workloads.iter().flat_map(|workload| workload.checkers()) {
@@ -239,7 +240,7 @@ fn checkers(workloads: &[Box<dyn Workload>]) -> Vec<Box<dyn Checker>> {
     checkers
 }
 
-/// Everything that follows from the history and from what was found on the way.
+/// Builds the outcome from the history and the findings collected during the run.
 fn conclude(
     settings: &Settings,
     events: &[Event],

@@ -1,4 +1,4 @@
-//! What came of a run: what is to be told, written down and turned into an exit code.
+//! The result of a run, which is printed, saved and turned into an exit code.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub enum Conclusion {
 }
 
 impl Conclusion {
-    /// A failure is one, whatever else is in doubt.
+    /// Returns the conclusion. Any failure makes it `Failed`, regardless of doubts.
     pub fn of(failures: usize, doubts: usize) -> Self {
         match (failures, doubts) {
             (0, 0) => Self::Passed,
@@ -28,7 +28,7 @@ impl Conclusion {
         }
     }
 
-    /// 2 is for a command line that makes no sense.
+    /// Returns the exit code. Code 2 is reserved for usage errors.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Passed => 0,
@@ -38,42 +38,42 @@ impl Conclusion {
     }
 }
 
-/// All faults of one kind.
+/// The statistics of all faults of one kind.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct OfKind {
     pub times: u64,
-    /// How often each node was among those concerned.
+    /// How often each node was affected.
     pub nodes: BTreeMap<u64, u64>,
-    /// The longest time without an acknowledged write from the beginning of one until some time after it.
+    /// The longest time without an acknowledged write during or shortly after one of these faults.
     pub longest_without_write_ms: u64,
 }
 
 #[derive(Debug, Serialize)]
 pub struct Outcome {
     pub conclusion: Conclusion,
-    /// In one line.
+    /// A one-line summary.
     pub headline: String,
-    /// What broke a promise: each alone fails the run.
+    /// The violated guarantees. Each one fails the run.
     pub failures: Vec<String>,
-    /// Why the run does not say what it was to say.
+    /// The reasons why the run is inconclusive.
     pub doubts: Vec<String>,
-    /// Requested kinds of faults that cannot be made here, and why.
+    /// The requested kinds of faults that this machine does not permit, with the reasons.
     pub skipped: BTreeMap<String, String>,
     pub faults: BTreeMap<String, OfKind>,
-    /// How often each kind was not to be made at the moment.
+    /// How often each kind of fault could not be injected at the chosen moment.
     pub declined: BTreeMap<&'static str, u64>,
-    /// From the end of the faults until all nodes were equal; none if they never were.
+    /// The time from the end of the faults until all nodes had the same state, or `None` if they never did.
     pub converged_ms: Option<u64>,
     pub verdicts: Vec<Verdict>,
     pub gates: Vec<Gate>,
     pub measures: Measures,
     pub settings: Settings,
     pub replay: String,
-    /// Of this program and of the product.
+    /// The versions of `torture` and `quorate`.
     pub versions: BTreeMap<&'static str, String>,
 }
 
-/// What the headline says: never that something is proved.
+/// Returns the one-line summary. It states how much was tested, and never claims a proof.
 pub fn headline(
     conclusion: Conclusion,
     failures: &[String],
@@ -97,7 +97,7 @@ pub fn headline(
     }
 }
 
-/// The faults by their kinds.
+/// Summarises the faults by kind.
 pub fn by_kind(spells: &[Spell], measures: &Measures) -> BTreeMap<String, OfKind> {
     let mut kinds: BTreeMap<String, OfKind> = BTreeMap::new();
     for spell in spells {

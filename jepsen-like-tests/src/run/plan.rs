@@ -1,5 +1,5 @@
-//! Which fault comes next, and when: by the seed alone, so that the same seed breaks the same things in the same
-//! order as far as real time and the cluster's state at each moment let it.
+//! Decides which fault comes next, and when. Only the seed determines this, so the same seed gives the same faults in
+//! the same order, as far as timing and the cluster's state allow.
 
 use std::time::Duration;
 
@@ -7,30 +7,31 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// Faults of a round in which each is alone. Rounds alternate, and after each there is a quiet time.
+/// The number of faults in a round without overlap. The two types of round alternate, and a fault-free period follows
+/// each round.
 const ALONE: u64 = 3;
-/// Faults of a round in which they overlap.
+/// The number of faults in a round with overlap.
 const TOGETHER: u64 = 12;
-/// Streams of the dice: those of the clients are numbered from below, by workload.
+/// The plan's first random number stream. The clients use other streams of the same seed.
 const PLAN_STREAM: u64 = 1 << 62;
 
 #[derive(Debug)]
 pub struct Plan {
     seed: u64,
     dice: ChaCha8Rng,
-    /// How often each kind was made.
+    /// How often each kind of fault has been injected.
     times: Vec<u64>,
     at_once: usize,
     every: Duration,
     round: u64,
-    /// Faults made in this round.
+    /// The number of faults injected in this round.
     made: u64,
-    /// Counts the attempts, each of which has dice of its own.
+    /// The number of attempts so far. Each attempt gets its own random number stream.
     attempts: u64,
 }
 
 impl Plan {
-    /// Over kinds that are numbered from 0.
+    /// Creates a plan for the fault kinds `0..kinds`.
     pub fn new(kinds: usize, seed: u64, at_once: usize, every: Duration) -> Self {
         let mut dice = ChaCha8Rng::seed_from_u64(seed);
         dice.set_stream(PLAN_STREAM);
@@ -46,7 +47,7 @@ impl Plan {
         }
     }
 
-    /// All kinds in the order in which they are to be tried: the rarest first, and among equals by chance.
+    /// Returns all kinds in the order in which to try them: the least used first, with ties broken at random.
     pub fn order(&mut self) -> Vec<usize> {
         let mut order: Vec<usize> = (0..self.times.len()).collect();
         order.shuffle(&mut self.dice);
@@ -54,7 +55,7 @@ impl Plan {
         order
     }
 
-    /// Dice for one attempt, so that what one fault throws does not change what comes after it.
+    /// Returns a random number generator for one attempt, so that one fault's draws do not affect later faults.
     pub fn dice(&mut self) -> ChaCha8Rng {
         self.attempts += 1;
         let mut dice = ChaCha8Rng::seed_from_u64(self.seed);
@@ -62,7 +63,7 @@ impl Plan {
         dice
     }
 
-    /// The fault was made.
+    /// Records that a fault of this kind was injected.
     pub fn made(&mut self, kind: usize) {
         self.times[kind] += 1;
         self.made += 1;
@@ -72,7 +73,7 @@ impl Plan {
         &self.times
     }
 
-    /// How many faults may be open at this time.
+    /// Returns the maximum number of simultaneous faults in this round.
     pub fn open_max(&self) -> usize {
         if self.is_alone() { 1 } else { self.at_once }
     }
@@ -81,7 +82,7 @@ impl Plan {
         self.round.is_multiple_of(2) || self.at_once == 1
     }
 
-    /// Whether it is time for a quiet time.
+    /// Returns whether the round is complete, so that a fault-free period is due.
     pub fn round_is_over(&self) -> bool {
         self.made >= if self.is_alone() { ALONE } else { TOGETHER }
     }
@@ -91,7 +92,7 @@ impl Plan {
         self.made = 0;
     }
 
-    /// Until the next fault.
+    /// Returns a random delay until the next fault.
     pub fn pause(&mut self) -> Duration {
         self.every.mul_f64(self.dice.random_range(0.5..1.5))
     }
@@ -103,7 +104,7 @@ mod tests {
 
     const EVERY: Duration = Duration::from_millis(1000);
 
-    /// The kinds that come, if each is permitted at every moment but those that `refuses` names.
+    /// Returns the kinds that the plan picks when all are possible except those for which `refuses` returns `true`.
     fn drawn(seed: u64, count: usize, refuses: impl Fn(usize) -> bool) -> Vec<usize> {
         let mut plan = Plan::new(12, seed, 2, EVERY);
         let mut drawn = Vec::new();

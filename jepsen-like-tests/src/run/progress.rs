@@ -1,4 +1,4 @@
-//! Tells how a run goes on, on stderr: on a terminal in one line that changes, else in a line every ten seconds.
+//! Prints a run's progress to stderr: one updating line on a terminal, and otherwise a new line every ten seconds.
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::history::{Ended, History};
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 const LINE_EVERY: Duration = Duration::from_secs(10);
 
-/// Tells until it is dropped.
+/// A guard that prints progress until it is dropped.
 #[derive(Debug)]
 pub struct Progress {
     task: tokio::task::JoinHandle<()>,
@@ -43,7 +43,7 @@ async fn tell(board: Arc<Board>, history: Arc<History>, bar: Option<ProgressBar>
     let mut before = (Instant::now(), Ended::default());
     let mut phase = String::new();
     loop {
-        // A new phase is told at once.
+        // Stop waiting early if the phase changes.
         let until = Instant::now() + if bar.is_some() { LOOK_EVERY } else { LINE_EVERY };
         while Instant::now() < until && board.shown().phase == phase {
             tokio::time::sleep(LOOK_EVERY).await;

@@ -1,4 +1,4 @@
-//! The report of a run: one page that needs nothing else, for a light and a dark screen.
+//! Renders the report of a run as one self-contained HTML page, with a light and a dark theme.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +13,9 @@ use crate::history::{Event, Kind};
 
 const STYLE: &str = include_str!("report.css");
 const NS: f64 = 1e9;
-/// Lines of the history that are shown beside the violations.
+/// The maximum number of events named in violations that the report quotes from the history.
 const EVENTS_SHOWN_MAX: usize = 400;
-/// Of a line of the history, which may hold a whole room.
+/// The maximum number of characters shown of one history line, which may contain a whole room.
 const LINE_CHARS_MAX: usize = 600;
 
 pub fn report(outcome: &Outcome, events: &[Event]) -> String {
@@ -109,7 +109,7 @@ fn time_line(outcome: &Outcome, spells: &[Spell]) -> Markup {
                 ];
                 figure {
                     (svg::lines(&lines, "ms", true))
-                    figcaption { "how long a " b { (name) } " took that was done" }
+                    figcaption { "latency of successful " b { (name) } " operations" }
                 }
             }
         }
@@ -151,14 +151,14 @@ fn faults(outcome: &Outcome, spells: &[Spell]) -> Markup {
                     }
                 }
             }
-            p { "The longest time is looked for from the beginning of a fault until ten seconds after its end; faults that "
-                "overlap share it. Declined: how often the kind was not to be made at that moment." }
+            p { "The longest gap is measured from the start of a fault until ten seconds after its end; faults that "
+                "overlap share it. Declined: how often the fault was not possible at the chosen moment." }
             @if !outcome.skipped.is_empty() {
-                h3 { "Skipped: asked for, and not to be made here" }
+                h3 { "Skipped: requested, but not possible on this machine" }
                 ul { @for (kind, why) in &outcome.skipped { li { b { (kind) } ": " (why) } } }
             }
             @if let Some(ms) = outcome.converged_ms {
-                p { "After the last one was healed, all nodes were ready, took writes and had identical state hashes within "
+                p { "After healing, all nodes were ready, accepted writes and had identical state hashes within "
                     (ms) " ms." }
             }
             details {
@@ -252,7 +252,8 @@ fn gates(outcome: &Outcome) -> Markup {
     }
 }
 
-/// The lines of the history that the violations name, each operation with both its ends.
+/// Renders the history lines that the violations refer to, with both the invocation and the completion of each
+/// operation.
 fn excerpt(verdicts: &[Verdict], events: &[Event]) -> Markup {
     let violations = verdicts.iter().flat_map(|verdict| &verdict.judgement.violations);
     let named: BTreeSet<u64> = violations
@@ -308,7 +309,7 @@ fn settings(outcome: &Outcome) -> Markup {
     }
 }
 
-/// The text with a link at each number of an event.
+/// Renders the text with each event number as a link.
 fn linked(text: &str) -> Markup {
     let mut pieces = Vec::new();
     let mut from = 0;
@@ -325,7 +326,7 @@ fn linked(text: &str) -> Markup {
     }
 }
 
-/// Where numbers follow the word `event` or `events`, and which.
+/// Returns the numbers that follow the word `event` or `events`, with their byte ranges.
 fn numbers(text: &str) -> Vec<(std::ops::Range<usize>, u64)> {
     let mut found = Vec::new();
     for (at, _) in text.match_indices("event") {

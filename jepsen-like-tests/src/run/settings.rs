@@ -1,35 +1,36 @@
-//! What a run is to be like, as the command line says it.
+//! The settings of a run, as given on the command line.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Serialize;
 
-/// Seconds, unless the command line says otherwise.
+/// The default duration of a run, in seconds.
 pub const SECONDS: u64 = 60;
-/// From one fault to the next, on average, where those that are open leave room: some 240 faults in ten minutes.
+/// The default average time between faults, when the limit on simultaneous faults allows another. It gives about 240
+/// faults in ten minutes.
 pub const EVERY_MS: u64 = 1200;
-/// Faults that overlap, unless the command line says otherwise.
+/// The default maximum number of simultaneous faults.
 pub const FAULTS_AT_ONCE: usize = 2;
 
 #[derive(Debug, Clone, Serialize)]
 pub struct Settings {
     pub nodes: u64,
-    /// Their names.
+    /// The names of the workloads.
     pub workloads: Vec<String>,
-    /// Kinds of faults. Empty: nothing is broken.
+    /// The kinds of faults to inject. Empty for a run without faults.
     pub nemeses: Vec<String>,
     pub seconds: u64,
     pub seed: u64,
-    /// Of each workload.
+    /// The number of clients in each of the workloads append, sends and batches.
     pub clients: u64,
     pub faults_at_once: usize,
     pub every_ms: u64,
-    /// All connections are encrypted.
+    /// Whether all connections are encrypted.
     pub tls: bool,
-    /// The `quorate` that was named, if one was.
+    /// The `quorate` binary given with `--binary`, if any.
     pub binary: Option<PathBuf>,
-    /// Where the history, the report and the logs go.
+    /// The directory for the history, the report and the logs.
     #[serde(skip)]
     pub out: PathBuf,
 }
@@ -39,7 +40,7 @@ impl Settings {
         Duration::from_secs(self.seconds)
     }
 
-    /// The command that makes the same run again, as far as real time lets it be the same.
+    /// Returns the command line that repeats this run, as closely as timing allows.
     pub fn replay(&self) -> String {
         let list = |names: &[String]| match names.is_empty() {
             true => "none".to_owned(),

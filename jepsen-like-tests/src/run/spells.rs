@@ -1,5 +1,5 @@
-//! The faults of a run, as they stand in its history: each has an event for its beginning and one for its end,
-//! of the process `nemesis`, with the kind as `f` and a value that says which fault it is.
+//! Records faults in the history and reads them back. Each fault has a begin event and a heal event. Both belong to the
+//! process `nemesis`, have the fault's kind as `f`, and have the fault's id in their value.
 
 use std::collections::BTreeMap;
 
@@ -8,9 +8,9 @@ use serde_json::json;
 
 use crate::history::{Entry, Event, History, Process};
 
-/// `f` of a time in which nothing is broken on purpose; its value is as that of a fault.
+/// The `f` of a deliberate fault-free period. Its value has the same format as a fault's.
 pub const QUIET: &str = "quiet";
-/// `f` of the event that says with which settings the run began.
+/// The `f` of the event that records the run's settings.
 pub const SETTINGS: &str = "settings";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -20,7 +20,7 @@ enum Step {
     Heal,
 }
 
-/// The value of such an event.
+/// The `value` of a begin or heal event.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 struct Note {
     fault: u64,
@@ -29,27 +29,27 @@ struct Note {
     what: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     nodes: Vec<u64>,
-    /// When it began to be made, where that was before the event: what is broken is known only afterwards.
+    /// The time at which the injection started. The event is recorded later, once the affected nodes are known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     since_ns: Option<u64>,
 }
 
-/// One fault, from its beginning to its end.
+/// One fault or fault-free period, from its start to its end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Spell {
-    /// Counts from 0, over faults and quiet times.
+    /// A number counted from 0, shared between faults and fault-free periods.
     pub id: u64,
     pub kind: String,
     pub what: String,
     pub nodes: Vec<u64>,
     pub begun_ns: u64,
-    /// None: the run ended before.
+    /// The time of healing, or `None` if the run ended first.
     pub healed_ns: Option<u64>,
-    /// The event of its beginning.
+    /// The index of the begin event.
     pub index: u64,
 }
 
-/// Writes down that something began at `since_ns`, by the clock of the history.
+/// Records that a fault or fault-free period began at `since_ns` on the history's clock.
 pub fn begin(history: &History, kind: &str, id: u64, what: &str, nodes: &[u64], since_ns: u64) {
     let note = Note {
         fault: id,
@@ -61,7 +61,7 @@ pub fn begin(history: &History, kind: &str, id: u64, what: &str, nodes: &[u64], 
     write(history, kind, &note, None);
 }
 
-/// Writes down that it is over, or that it could not be ended.
+/// Records that a fault or fault-free period is over, with the error if healing failed.
 pub fn heal(history: &History, kind: &str, id: u64, error: Option<String>) {
     let note = Note {
         fault: id,
@@ -87,7 +87,7 @@ fn write(history: &History, kind: &str, note: &Note, error: Option<String>) {
     history.nemesis(kind, entry);
 }
 
-/// All faults and quiet times of a history, in the order of their beginnings. Other notes are passed over.
+/// Returns all faults and fault-free periods of a history, in order of their start. Skips other nemesis events.
 pub fn spells(events: &[Event]) -> Vec<Spell> {
     let mut spells: BTreeMap<u64, Spell> = BTreeMap::new();
     for event in events {
@@ -120,7 +120,7 @@ pub fn spells(events: &[Event]) -> Vec<Spell> {
     spells.into_values().collect()
 }
 
-/// The faults alone.
+/// Returns the faults of a history, without the fault-free periods.
 pub fn faults(events: &[Event]) -> Vec<Spell> {
     let mut spells = spells(events);
     spells.retain(|spell| spell.kind != QUIET);

@@ -1,29 +1,29 @@
-//! Drawings of a run over its seconds. Colours come from the page, which has them for light and for dark.
+//! Draws the timeline charts of a run. The colours come from the page's light and dark styles.
 
 use maud::{Markup, html};
 
-/// Of the drawing area, in units of the drawing; the page scales it to its width.
+/// The width of the plot area, in SVG units. The page scales the chart to fit.
 const WIDTH: f64 = 960.0;
-/// Left of it stand the labels.
+/// The width of the label column to the left of the plot area.
 const LEFT: f64 = 130.0;
 const LANE: f64 = 16.0;
 const HEIGHT: f64 = 120.0;
 
-/// A row of bars: from and to in seconds, and what is shown when the bar is pointed at.
+/// A row of bars. Each bar has a start and an end in seconds, and a tooltip.
 pub(super) struct Row {
     pub label: String,
     pub class: &'static str,
     pub bars: Vec<(f64, f64, String)>,
 }
 
-/// A line over the seconds; none is a gap.
+/// A line with one value per second. `None` leaves a gap.
 pub(super) struct Line {
     pub label: &'static str,
     pub class: &'static str,
     pub values: Vec<Option<f64>>,
 }
 
-/// What lasted from when to when, one row below the other.
+/// Draws rows of bars on a time axis, one row below the other.
 pub(super) fn rows(rows: &[Row], seconds: usize) -> Markup {
     let height = LANE * rows.len() as f64;
     let x = |second: f64| LEFT + WIDTH * (second / seconds.max(1) as f64).min(1.0);
@@ -34,7 +34,7 @@ pub(super) fn rows(rows: &[Row], seconds: usize) -> Markup {
                 text x="0" y=(top + 12.0) { (row.label) }
                 line class="grid" x1=(LEFT) x2=(LEFT + WIDTH) y1=(top + LANE) y2=(top + LANE) {}
                 @for (from, to, title) in &row.bars {
-                    // However short, it is to be seen.
+                    // Use a minimum width, so that even a very short bar is visible.
                     rect class=(row.class) x=(short(x(*from))) y=(top + 3.0)
                         width=(short((x(*to) - x(*from)).max(2.0))) height=(LANE - 5.0) { title { (title) } }
                 }
@@ -43,8 +43,7 @@ pub(super) fn rows(rows: &[Row], seconds: usize) -> Markup {
     }
 }
 
-/// Lines over the same seconds. `unit` follows the figures at the side. With `log` each tenfold is as high as the
-/// one before.
+/// Draws lines on a shared time axis. `unit` is appended to the y-axis labels, and `log` makes the y-axis logarithmic.
 pub(super) fn lines(lines: &[Line], unit: &str, log: bool) -> Markup {
     let seconds = lines.iter().map(|line| line.values.len()).max().unwrap_or_default();
     let all = || lines.iter().flat_map(|line| line.values.iter().flatten().copied());
@@ -84,7 +83,7 @@ pub(super) fn lines(lines: &[Line], unit: &str, log: bool) -> Markup {
     }
 }
 
-/// The stretches without a gap.
+/// Splits the values at the gaps, into segments of `(second, value)` points.
 fn pieces(values: &[Option<f64>]) -> Vec<Vec<(usize, f64)>> {
     let mut pieces: Vec<Vec<(usize, f64)>> = vec![Vec::new()];
     for (second, value) in values.iter().enumerate() {
@@ -93,7 +92,7 @@ fn pieces(values: &[Option<f64>]) -> Vec<Vec<(usize, f64)>> {
             None => pieces.push(Vec::new()),
         }
     }
-    // A point alone is drawn as a short line.
+    // Duplicate a single point, so that it is drawn as a short line.
     for piece in &mut pieces {
         if let [only] = piece.as_slice() {
             piece.push(*only);
@@ -103,7 +102,7 @@ fn pieces(values: &[Option<f64>]) -> Vec<Vec<(usize, f64)>> {
     pieces
 }
 
-/// With one digit behind the point, where it is not a whole number.
+/// Formats a number with at most one decimal place.
 fn short(value: f64) -> String {
     let rounded = (value * 10.0).round() / 10.0;
     format!("{rounded}")

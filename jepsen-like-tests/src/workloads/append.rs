@@ -1,5 +1,5 @@
-//! Many clients append unique texts and read pages of several rooms through all nodes, linearizably. Each
-//! request is sent once: what is not known stays unknown.
+//! The `append` workload: many clients append unique texts to several rooms and read pages linearizably, through all
+//! nodes. Requests are never retried, so unknown outcomes stay unknown.
 
 use anyhow::{Result, bail};
 use async_trait::async_trait;

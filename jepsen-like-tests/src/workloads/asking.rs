@@ -1,4 +1,4 @@
-//! How the clients of the workloads ask: what an answer means for the history, and repetitions under one key.
+//! The client that all workloads use. It classifies responses for the history, and retries with an idempotency key.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,35 +13,35 @@ use super::Stage;
 use crate::history::{Entry, Kind, Process};
 use crate::http::{Answer, Call, NoAnswer};
 
-/// A request that no node answers in this time is given up, its outcome unknown.
+/// The time-out of one attempt. A request that times out has an unknown outcome.
 pub(super) const ATTEMPT: Duration = Duration::from_secs(2);
-/// How long past the time that it was given a node may take to answer.
+/// The extra time that a client waits for a response after the request's own time-out.
 const MARGIN: Duration = Duration::from_millis(500);
-/// A node that did not serve is left alone for so long, so that one that is paused does not take all clients with it.
+/// How long a client avoids a node after a failed request, so that one paused node does not block all clients.
 const SHUNNED: Duration = Duration::from_secs(2);
-/// One in so many operations goes to any node, shunned or not: what a broken node answers is of interest too.
+/// One in this many operations may go to an avoided node, because a broken node's responses need checking too.
 const REGARDLESS: u32 = 16;
-/// After an answer that says "not now", so that a cluster without a leader is not flooded. With some chance in
-/// it, so that clients do not come in waves.
+/// The delay after a failed request, so that a cluster without a leader is not flooded. It is random, so that clients
+/// do not all retry at once.
 const BACK_OFF_MS: std::ops::Range<u64> = 20..100;
-/// Between two looks whether a cluster is well.
+/// The delay between two attempts in `well`.
 const AGAIN_AFTER: Duration = Duration::from_millis(20);
-/// How long preparing and draining wait for a cluster that is well.
+/// How long preparing and draining wait for the cluster to be healthy.
 pub(super) const WELL: Duration = Duration::from_secs(30);
 
-/// What an answer means, by the contract.
+/// The meaning of a response, according to the API's documentation.
 #[derive(Debug)]
 pub(super) enum Reply {
-    /// Done, or refused for a reason that stands in the state: the same request under the same key would be
-    /// answered alike.
+    /// The request succeeded, or was refused because of the stored state. A retry with the same idempotency key would
+    /// get the same result.
     Decided(Answer),
-    /// Certainly not done.
+    /// The request certainly had no effect.
     NotApplied(String),
-    /// Done, or not, or later.
+    /// The request may have taken effect, or may still do so.
     Unknown(String),
 }
 
-/// Sorts an answer. An error: it breaks the contract, or the workload does.
+/// Classifies a response. Returns an error if the response or the workload's request violates the API.
 pub(super) fn sort_out(answer: Result<Answer, NoAnswer>) -> Result<Reply> {
     let answer = match answer {
         Ok(answer) => answer,
@@ -54,35 +54,36 @@ pub(super) fn sort_out(answer: Result<Answer, NoAnswer>) -> Result<Reply> {
         (200 | 201 | 204, _) | (403 | 404 | 409 | 410 | 412 | 422, Some("not_applied")) => Ok(Reply::Decided(answer)),
         (429 | 503 | 507, Some("not_applied")) => Ok(Reply::NotApplied(answer.to_string())),
         (500.., _) => Ok(Reply::Unknown(answer.to_string())),
-        _ => bail!("no answer that this request can get: {answer}"),
+        _ => bail!("unexpected response to this request: {answer}"),
     }
 }
 
-/// Whether the answer is that to a repetition. Of a changed entity it shows the state by then, not that of the change.
+/// Returns whether the response is a replay for a retried request. A replay shows the entity's current state, not its
+/// state right after the change.
 pub(super) fn is_replayed(answer: &Answer) -> bool {
     answer.header("Idempotency-Replayed") == Some("true")
 }
 
-/// The seq that a message was given.
+/// Returns the seq that a sent message was given.
 pub(super) fn seq_of(answer: &Answer) -> Result<u64> {
     let seq = answer.json()?.get("seq").and_then(Value::as_u64);
     seq.with_context(|| format!("a message without its seq: {answer}"))
 }
 
-/// One client: what it does is in the history under its process.
+/// One client. Its operations are recorded in the history under its `process`.
 pub(super) struct Client {
     pub(super) stage: Arc<Stage>,
     pub(super) process: Process,
     pub(super) dice: ChaCha8Rng,
-    /// Begins its keys and texts: no other client has it.
+    /// The client's unique name, which is the prefix of its keys and texts.
     pub(super) name: String,
     asked: u64,
-    /// Nodes that did not answer, and until when they are not asked.
+    /// The nodes that recently failed a request, with the time until which each is avoided.
     shunned: BTreeMap<u64, Instant>,
 }
 
 impl Client {
-    /// `kind` and `number` tell it from all others of the run.
+    /// Creates a client. The pair of `kind` and `number` must be unique within the run.
     pub(super) fn new(stage: &Arc<Stage>, kind: &str, number: u64) -> Self {
         let mut dice = ChaCha8Rng::seed_from_u64(stage.seed);
         let kind_salt = kind
@@ -103,7 +104,7 @@ impl Client {
         self.stage.is_stopping()
     }
 
-    /// Any node of the cluster, but mostly one that serves.
+    /// Picks a random node, usually one that is not being avoided.
     pub(super) fn node(&mut self) -> u64 {
         let now = Instant::now();
         self.shunned.retain(|_, until| *until > now);
@@ -115,7 +116,7 @@ impl Client {
         nodes[self.dice.random_range(0..nodes.len())]
     }
 
-    /// A name that was not used yet: a text, a key, an owner.
+    /// Returns a new unique string, for use as a text, an idempotency key or a lock owner.
     pub(super) fn fresh(&mut self) -> String {
         self.asked += 1;
         format!("{}-{}", self.name, self.asked)
@@ -128,12 +129,12 @@ impl Client {
     pub(super) fn record(&mut self, kind: Kind, f: &str, entry: Entry) {
         self.stage.history.record(self.process, kind, f, entry);
         if kind == Kind::Info {
-            // It may still take effect: this process must not be seen to do anything else.
+            // The operation may still take effect, so continue as a new process in the history.
             self.process = self.stage.history.new_client();
         }
     }
 
-    /// Writes down the end of an operation that came to nothing, or may have.
+    /// Records the completion of an operation that failed or has an unknown outcome.
     pub(super) fn record_failure(&mut self, f: &str, key: &str, reply: Reply) {
         let (kind, error) = match reply {
             Reply::Decided(answer) => (Kind::Fail, answer.to_string()),
@@ -152,17 +153,17 @@ impl Client {
         );
     }
 
-    /// Leaves a node alone for a while that did not serve.
+    /// Avoids the node for a while.
     pub(super) fn shun(&mut self, node: u64) {
         self.shunned.insert(node, Instant::now() + SHUNNED);
     }
 
-    /// Asks the node once, for a call with the time-out [`ATTEMPT`].
+    /// Sends the call to the node once, with the time-out [`ATTEMPT`].
     pub(super) async fn ask(&mut self, node: u64, call: Call) -> Result<Reply> {
         self.ask_for(node, call, Duration::ZERO).await
     }
 
-    /// Asks the node once, for a call that may take so long beyond [`ATTEMPT`].
+    /// Sends the call to the node once, with the time-out [`ATTEMPT`] plus `wait`.
     pub(super) async fn ask_for(&mut self, node: u64, call: Call, wait: Duration) -> Result<Reply> {
         let limit = ATTEMPT + wait + MARGIN;
         let sent = self.stage.cluster.send(node, call.timeout(ATTEMPT + wait));
@@ -176,8 +177,8 @@ impl Client {
         }
     }
 
-    /// Asks the node, and under one key any node again, until somebody says what came of it or the time is up.
-    /// `wait`: how long the call may take beyond [`ATTEMPT`].
+    /// Sends the call with an idempotency key, and retries on random nodes until the outcome is known or `wait +
+    /// patience` has passed. Each attempt may take [`ATTEMPT`] plus `wait`.
     pub(super) async fn settle(
         &mut self,
         mut node: u64,
@@ -207,19 +208,19 @@ impl Client {
         tokio::time::sleep(Duration::from_millis(wait)).await;
     }
 
-    /// Thinks for up to so long.
+    /// Sleeps for a random time of at most `up_to`.
     pub(super) async fn pause(&mut self, up_to: Duration) {
         let pause = up_to.mul_f64(self.dice.random_range(0.0..1.0));
         tokio::time::sleep(pause).await;
     }
 }
 
-/// Of a cluster that is well: a node to ask.
+/// Returns the cluster's first node. Use this only while the cluster is healthy.
 pub(super) fn any_node(stage: &Stage) -> Result<u64> {
     stage.cluster.ids().first().copied().context("a cluster has nodes")
 }
 
-/// Of a cluster that is well: the answer of this status, for which some attempts may be needed.
+/// Retries the call until the response has this status, for at most `WELL`. Use this only while no faults are active.
 pub(super) async fn well(stage: &Stage, node: u64, call: Call, status: u16) -> Result<Answer> {
     let asked = format!("{} {}", call.method, call.path);
     let until = Instant::now() + WELL;
@@ -231,7 +232,7 @@ pub(super) async fn well(stage: &Stage, node: u64, call: Call, status: u16) -> R
         };
         ensure!(
             Instant::now() < until,
-            "{asked}: not within {WELL:?}; at last: {reason}"
+            "{asked}: not within {WELL:?}; last result: {reason}"
         );
         tokio::time::sleep(AGAIN_AFTER).await;
     }

@@ -1,4 +1,5 @@
-//! A bank: accounts are records, and each transfer is a transaction that depends on the revs which its client has read.
+//! The `bank` workload: accounts are records, and each transfer is a transaction that is conditional on the revs that
+//! its client has read.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,12 +21,12 @@ use crate::history::{Entry, Kind};
 use crate::http::{Answer, Call, encoded};
 
 const CLIENTS: u64 = 4;
-/// Few, so that transfers meet, and all are on one page.
+/// The number of accounts. It is small, so that transfers conflict and all accounts fit on one page.
 const ACCOUNTS: u64 = 8;
 const FIRST_BALANCE: i64 = 100;
 const AMOUNT_MAX: i64 = 20;
 const THINK: Duration = Duration::from_millis(100);
-/// One transfer in so many has an operation between debit and credit that is refused.
+/// One in this many transfers contains an operation between debit and credit that must be refused.
 const SPOILED_ONE_IN: u32 = 10;
 const ACCOUNTS_PATH: &str = "/v1/records/accounts";
 const LEDGER_PATH: &str = "/v1/records/ledger";
@@ -79,7 +80,7 @@ impl Workload for Bank {
             .collect();
         let (entry, value) = (Entry::of(KEY, node), Some(json!(balances)));
         client.record(Kind::Invoke, OPEN, Entry { value, ..entry.clone() });
-        // A new cluster takes transactions when its version has risen.
+        // This retries, because a new cluster accepts transactions only after its cluster version has been raised.
         well(stage, node, Call::post("/v1/txn", &json!({ "then": puts })), 200).await?;
         client.record(Kind::Ok, OPEN, entry);
         Ok(())
@@ -112,7 +113,7 @@ impl Workload for Bank {
 }
 
 async fn work(mut client: Client) -> Result<()> {
-    // A position at which the accounts exist. A node that starts again, or is new, may not have reached it.
+    // A position at which the accounts exist. Local reads need it, because a new or restarted node may be behind it.
     let mut opened = None;
     while !client.is_stopping() {
         match read(&mut client, &mut opened).await? {
@@ -124,7 +125,7 @@ async fn work(mut client: Client) -> Result<()> {
     Ok(())
 }
 
-/// Half of the reads are local: an old state must have the same total.
+/// Reads all accounts. Half of the reads are local, because a stale state must have the same total.
 async fn read(client: &mut Client, opened: &mut Option<String>) -> Result<Option<Vec<Record>>> {
     let node = client.node();
     let call = match opened {
@@ -143,7 +144,7 @@ async fn read(client: &mut Client, opened: &mut Option<String>) -> Result<Option
             client.record(Kind::Ok, READ, Entry { value, ..entry });
             Ok(Some(page.records))
         }
-        // A read that was not answered has done nothing.
+        // A read has no effect, so an unknown outcome counts as a failure.
         Reply::NotApplied(error) | Reply::Unknown(error) => {
             client.record_failure(READ, KEY, Reply::NotApplied(error));
             Ok(None)

@@ -1,5 +1,5 @@
-//! Several messages in one request: all are in the room, one after the other, or none is. Readers look for the
-//! room as it was in between.
+//! The `batches` workload: sends several messages in one request. Either all of them appear in the room, consecutively,
+//! or none does. Readers try to observe a partly applied batch.
 
 use std::ops::RangeInclusive;
 
@@ -14,7 +14,7 @@ use crate::history::{BATCH, Entry, Kind};
 use crate::http::Call;
 use crate::workload::messages;
 
-/// Messages of a batch.
+/// The number of messages in a batch.
 const MESSAGES: RangeInclusive<usize> = 2..=12;
 
 pub(super) struct Batches;
@@ -26,7 +26,7 @@ impl Writes for Batches {
     }
 
     fn about(&self) -> &'static str {
-        "sends several messages in one request, and reads whether a part of them is ever seen"
+        "sends several messages in one request, and checks that no read sees only some of them"
     }
 
     fn reads(&self) -> u32 {

@@ -1,4 +1,4 @@
-//! Files: clients upload at one node and download at another.
+//! The `files` workload: clients upload to one node and download from another.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -18,10 +18,11 @@ use crate::history::{Entry, Kind};
 use crate::uploads::{self, download, is_stored, sha256};
 
 const CLIENTS: u64 = 3;
-/// Some thousand files in ten minutes: each new node has to copy them all.
+/// The maximum pause between uploads. It limits a ten-minute run to a few thousand files, because each new node must
+/// copy them all.
 const THINK: Duration = Duration::from_millis(500);
 const SMALL_BYTES_MAX: usize = 8 << 10;
-/// One file in `LARGE_ONE_IN` may have so many, which nodes copy in several steps.
+/// The maximum size of a large file, which nodes copy in several steps. One file in `LARGE_ONE_IN` is large.
 const LARGE_BYTES_MAX: usize = 1 << 20;
 const LARGE_ONE_IN: u32 = 40;
 
@@ -52,7 +53,7 @@ impl Workload for Files {
     }
 
     async fn prepare(&self, stage: &Arc<Stage>) -> Result<()> {
-        // A new cluster takes files when its version has risen.
+        // This retries, because a new cluster accepts files only after its cluster version has been raised.
         for node in stage.cluster.ids() {
             well(stage, node, uploads::upload(b"the first"), 201).await?;
         }
@@ -69,7 +70,7 @@ impl Workload for Files {
     async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
         let files = self.acknowledged().clone();
         let mut client = Client::new(stage, "file-end", 0);
-        // All disks first: a download makes a node fetch what it lacks.
+        // Inspect all disks first, because a download makes a node fetch a missing file.
         let mut nodes = Vec::new();
         for id in stage.cluster.ids() {
             let node = stage.cluster.node(id);
@@ -160,7 +161,7 @@ async fn read(client: &mut Client, file: &Uploaded) -> Result<()> {
             });
             client.record(Kind::Ok, READ, Entry { value, ..entry });
         }
-        // A read that was not answered has done nothing.
+        // A read has no effect, so an unknown outcome counts as a failure.
         Reply::NotApplied(error) | Reply::Unknown(error) => {
             client.record_failure(READ, &file.name, Reply::NotApplied(error));
         }

@@ -1,5 +1,5 @@
-//! What clients do to a cluster while it is broken: each workload writes the operations of its clients
-//! into the history and names the checkers that judge them.
+//! The workloads that clients run while faults are injected. Each workload records its clients' operations in the
+//! history, and names the checkers for them.
 
 mod append;
 mod asking;
@@ -28,23 +28,23 @@ use crate::checker::Checker;
 use crate::cluster::Cluster;
 use crate::history::History;
 
-/// Clients of each workload, unless the run says otherwise: with all workloads at once they keep two cores busy.
+/// The default number of clients per workload. With all workloads running, they keep two cores busy.
 pub const CLIENTS: u64 = 6;
 
-/// What clients have to work with.
+/// The context that all clients of a run share.
 #[derive(Debug)]
 pub struct Stage {
     pub cluster: Arc<Cluster>,
     pub history: Arc<History>,
-    /// Of the run; a client mixes its own number in.
+    /// The run's seed. Each client derives its own random numbers from it.
     pub seed: u64,
-    /// How many clients each workload is to have.
+    /// The number of clients for workloads that do not have a fixed number.
     pub clients: u64,
     stopping: AtomicBool,
 }
 
 impl Stage {
-    /// With [`CLIENTS`] clients a workload.
+    /// Creates a stage with [`CLIENTS`] clients per workload.
     pub fn new(cluster: Arc<Cluster>, history: Arc<History>, seed: u64) -> Arc<Self> {
         Self::with_clients(cluster, history, seed, CLIENTS)
     }
@@ -59,7 +59,7 @@ impl Stage {
         })
     }
 
-    /// Whether clients are to end after what they have begun.
+    /// Returns whether clients should stop after their current operation.
     pub fn is_stopping(&self) -> bool {
         self.stopping.load(Ordering::Relaxed)
     }
@@ -71,37 +71,38 @@ impl Stage {
 
 #[async_trait]
 pub trait Workload: Send + Sync {
-    /// As it is named on the command line, for example `register`.
+    /// Returns the workload's name on the command line, for example `register`.
     fn name(&self) -> &'static str;
 
-    /// One line: what its clients do.
+    /// Returns a one-line description of what the clients do.
     fn about(&self) -> &'static str;
 
-    /// Whether the nodes must be allowed to send requests to it: [`crate::cluster::Options::receiver`].
+    /// Returns whether the nodes must be allowed to send requests to the workload:
+    /// [`crate::cluster::Options::receiver`].
     fn receives(&self) -> bool {
         false
     }
 
-    /// Makes the rooms, users and locks that its clients use, on a cluster that is well.
+    /// Creates the rooms, users and locks that the clients use. Runs before the first fault.
     async fn prepare(&self, stage: &Arc<Stage>) -> Result<()>;
 
-    /// Its clients. Each works until the stage is stopping, whatever the cluster does meanwhile; an error
-    /// is a defect of the workload or an answer that breaks the contract, and fails the run.
+    /// Returns the clients. Each one runs until the stage is stopping, whatever the cluster does. An error fails the
+    /// run: it means a bug in the workload, or a response that violates the API.
     fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>>;
 
-    /// After the faults, when all nodes are well again: writes down what each node shows in the end.
+    /// Records the final state of each node. Runs after the faults, when all nodes are healthy again.
     async fn drain(&self, stage: &Arc<Stage>) -> Result<()>;
 
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
 }
 
-/// Workloads that a cluster cannot withstand, and which fail a run: with them the faults and the checkers are seen to
-/// bite. They run only where they are named.
+/// Returns the control workloads, which must fail. They show that the faults and checkers can find bugs, and run only
+/// if they are named explicitly.
 pub fn controls() -> Vec<Box<dyn Workload>> {
     vec![Box::new(locks::UnfencedLocks)]
 }
 
-/// All workloads that a cluster must withstand.
+/// Returns all workloads that must pass.
 pub fn all() -> Vec<Box<dyn Workload>> {
     vec![
         Box::new(SharedRooms::new(append::Append)),

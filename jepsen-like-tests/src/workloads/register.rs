@@ -1,4 +1,5 @@
-//! Registers: users whose display name is read, overwritten, and compared and set by `If-Match`, through all nodes.
+//! The `register` workload: each register is a user's display name. Clients read it, overwrite it, and compare-and-set
+//! it with `If-Match`, through all nodes.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,13 +19,14 @@ use crate::checker::windows::Windows;
 use crate::history::{Entry, Kind};
 use crate::http::{Answer, Call, encoded};
 
-/// Few, so that clients meet; more than one, since all share the order of revs.
+/// The number of registers. It is small, so that clients conflict, but more than one, because all registers share one
+/// order of revs.
 const REGISTERS: usize = 4;
 const CLIENTS: u64 = 6;
-/// Between two operations: leaves time for the other workloads.
+/// The maximum pause between two operations, which leaves time for the other workloads.
 const THINK: Duration = Duration::from_millis(10);
-/// How long half of the clients go on asking for what became of a write. The others give it up at once, so that
-/// writes of unknown outcome are in the history too.
+/// How long half of the clients retry a write to learn its outcome. The others never retry, so that the history also
+/// has writes with an unknown outcome.
 const PATIENCE: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -71,7 +73,7 @@ impl Workload for Registers {
         (0..CLIENTS).map(client).collect()
     }
 
-    /// Each register once more, as each node answers for it.
+    /// Reads each register once more from each node.
     async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
         for node in stage.cluster.ids() {
             let mut client = Client::new(stage, "register-end", node);
@@ -112,19 +114,19 @@ fn of(name: &str, value: Option<Value>) -> Entry {
     }
 }
 
-/// The value and rev that an answer shows.
+/// Returns the register's value and rev from a response.
 fn seen(answer: &Answer) -> Result<(String, u64)> {
     let user = answer.json()?;
     let value = user.get("display_name").and_then(Value::as_str);
     let rev = user.get("rev").and_then(Value::as_u64);
-    let value = value.with_context(|| format!("a user without the name that he was given: {answer}"))?;
+    let value = value.with_context(|| format!("a user without a display name: {answer}"))?;
     Ok((value.to_owned(), rev.with_context(|| format!("no rev: {answer}"))?))
 }
 
 struct User {
     client: Client,
     patience: Duration,
-    /// The rev of each register that was seen last.
+    /// The last seen rev of each register.
     known: Vec<Option<u64>>,
 }
 
@@ -156,8 +158,8 @@ impl User {
                 let (value, rev) = (Some(json!(value)), Some(rev));
                 self.client.record(Kind::Ok, READ, Entry { value, rev, ..entry });
             }
-            Reply::Decided(answer) => anyhow::bail!("a register is there: {answer}"),
-            // A read that was not answered has done nothing.
+            Reply::Decided(answer) => anyhow::bail!("failed to read an existing register: {answer}"),
+            // A read has no effect, so an unknown outcome counts as a failure.
             Reply::NotApplied(error) | Reply::Unknown(error) => {
                 self.client.record_failure(READ, &name, Reply::NotApplied(error));
                 self.client.back_off().await;
@@ -166,7 +168,7 @@ impl User {
         Ok(())
     }
 
-    /// With a rev: only if the register is at that rev.
+    /// Writes a new value. With `if_rev`, the write succeeds only if the register is at that rev.
     async fn write(&mut self, number: usize, if_rev: Option<u64>) -> Result<()> {
         let (name, node, text) = (register(number), self.client.node(), self.client.fresh());
         let mut call = Call::new(Method::PATCH, path(&name)).json(&json!({ "display_name": text }));
@@ -187,7 +189,8 @@ impl User {
             Reply::Decided(answer) if answer.status == 200 => {
                 let (value, rev) = seen(&answer)?;
                 if value != text {
-                    // A repetition shows the register as it is by then: it was written, nobody says at which rev.
+                    // A replayed response shows the register's current state. The write was applied, but its rev is
+                    // unknown.
                     anyhow::ensure!(
                         is_replayed(&answer),
                         "a write of {text:?} was answered with another value: {answer}"
@@ -205,7 +208,7 @@ impl User {
                 let (rev, error) = (if_rev, Some(answer.code()));
                 self.client.record(Kind::Fail, f, Entry { rev, error, ..entry });
             }
-            Reply::Decided(answer) => anyhow::bail!("a register is there: {answer}"),
+            Reply::Decided(answer) => anyhow::bail!("failed to write an existing register: {answer}"),
             reply => {
                 self.client.record_failure(f, &name, reply);
                 self.client.back_off().await;

@@ -1,5 +1,5 @@
-//! Rooms that many clients share for as long as a run lasts. When one has some thousands of messages the
-//! clients move on to a new one, so that no room becomes too long to be read whole in the end.
+//! Manages the rooms that a workload's clients share. When a room has a few thousand messages, the clients move to a
+//! new one, so that no room is too long to be read completely at the end.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,11 +17,11 @@ use crate::history::{DRAIN, Entry, Kind};
 use crate::http::Call;
 use crate::workload::whole_room;
 
-/// From here on clients move to the next room.
+/// The number of messages at which clients move to the next room.
 const ROOM_MESSAGES: u64 = 2000;
-/// Rooms in use at the same time: several clients in each, and each client in several.
+/// The number of rooms in use at the same time. Each room has several clients, and each client uses several rooms.
 pub(super) const LANES: usize = 4;
-/// Until a cluster that is well answers one linearizable read.
+/// The time-out for a healthy cluster to serve one linearizable read.
 const POSITION_TIMEOUT: Duration = Duration::from_secs(30);
 const AGAIN_AFTER: Duration = Duration::from_millis(50);
 
@@ -32,17 +32,17 @@ pub(super) struct Rooms {
     lanes: [Lane; LANES],
 }
 
-/// Rooms that follow one another.
+/// A sequence of rooms, of which one is in use at a time.
 #[derive(Debug, Default)]
 struct Lane {
     /// The number of the room in use.
     current: AtomicU64,
-    /// One client makes the next room, the others go on meanwhile.
+    /// Set while one client creates the next room. The other clients keep using the current one.
     turning: AtomicBool,
 }
 
 impl Rooms {
-    /// Their names begin with the prefix, which no other workload has.
+    /// Creates the set. `prefix` starts each room's name, and must be unique to the workload.
     pub(super) fn new(prefix: &'static str) -> Arc<Self> {
         Arc::new(Self {
             prefix,
@@ -54,7 +54,7 @@ impl Rooms {
         format!("{}-{lane}-{number}", self.prefix)
     }
 
-    /// The room that is in use in the lane.
+    /// Returns the lane's current room.
     pub(super) fn room(&self, lane: usize) -> String {
         self.name(lane, self.lanes[lane].current.load(Ordering::Acquire))
     }
@@ -67,8 +67,8 @@ impl Rooms {
         Ok(())
     }
 
-    /// Moves on from the room if it is long enough, which its last known seq says. A new room that could not
-    /// be made is left to the next client.
+    /// Switches the lane to a new room if `seq` shows that `room` is full. If the new room cannot be created, the next
+    /// client tries again.
     pub(super) async fn turn(&self, client: &mut Client, lane: usize, room: &str, seq: u64) -> Result<()> {
         let Lane { current, turning } = &self.lanes[lane];
         if seq < ROOM_MESSAGES || self.room(lane) != room || turning.swap(true, Ordering::AcqRel) {
@@ -76,7 +76,7 @@ impl Rooms {
         }
         let next = current.load(Ordering::Acquire) + 1;
         let made = self.make(client, &self.name(lane, next)).await;
-        // Another may have turned it between the look at the room and the flag.
+        // Another client may have switched rooms between the first check and the setting of the flag.
         if matches!(made, Ok(true)) && self.room(lane) == room {
             current.store(next, Ordering::Release);
         }
@@ -84,7 +84,7 @@ impl Rooms {
         made.map(drop)
     }
 
-    /// Whether the room is there now. Asked again it is the same request, by its key.
+    /// Creates the room and returns whether that succeeded. The idempotency key lets any client repeat the request.
     async fn make(&self, client: &mut Client, room: &str) -> Result<bool> {
         let body = json!({ "room": room, "kind": "public" });
         let call = Call::post("/v1/rooms", &body).key(&format!("make-{room}"));
@@ -92,7 +92,7 @@ impl Rooms {
         Ok(matches!(client.ask(node, call).await?, Reply::Decided(answer) if answer.status == 201))
     }
 
-    /// Every room that was ever in use.
+    /// Returns every room that has been used.
     fn used(&self) -> Vec<String> {
         let lanes = self.lanes.iter().enumerate();
         let used = lanes.flat_map(|(lane, rooms)| {
@@ -102,7 +102,7 @@ impl Rooms {
         used.collect()
     }
 
-    /// Reads every room whole from every node, once each has caught up with the others.
+    /// Reads every room completely from every node, once the node has caught up.
     pub(super) async fn drain(&self, stage: &Stage) -> Result<()> {
         let nodes = stage.cluster.ids();
         let position = position(stage).await?;
@@ -121,7 +121,7 @@ impl Rooms {
     }
 }
 
-/// Writes down what the node has. Only rooms that differ are written out: of five nodes that agree, one.
+/// Records one node's copy of a room. A copy that equals an earlier node's is recorded as a reference and a hash.
 fn note(stage: &Stage, node: u64, room: &str, page: Vec<(u64, String)>, seen: &mut BTreeMap<u64, Vec<(u64, String)>>) {
     let process = stage.history.new_client();
     let key = Some(room.to_owned());
@@ -150,7 +150,7 @@ fn note(stage: &Stage, node: u64, room: &str, page: Vec<(u64, String)>, seen: &m
     }
 }
 
-/// A position that reflects everything that was acknowledged.
+/// Returns a position that covers all acknowledged writes.
 async fn position(stage: &Stage) -> Result<String> {
     let first = *stage.cluster.ids().first().context("a cluster has nodes")?;
     let until = Instant::now() + POSITION_TIMEOUT;

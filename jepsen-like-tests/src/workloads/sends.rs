@@ -1,5 +1,5 @@
-//! Idempotent sends: each message is sent, to any node, until a node says that it is there. Half of the
-//! copies or more may have been applied in the dark; the room in the end has it once.
+//! The `sends` workload: each message is sent idempotently, and retried on random nodes until it is acknowledged. Many
+//! attempts may be applied without the client knowing, but the room must end up with the message exactly once.
 
 use anyhow::{Result, bail, ensure};
 use async_trait::async_trait;
@@ -12,7 +12,7 @@ use crate::history::{Entry, Kind, SEND};
 use crate::http::Call;
 use crate::workload::messages;
 
-/// One in so many messages is sent once more after it was acknowledged: the same answer must come.
+/// One in this many messages is sent again after it was acknowledged. It must get the same response.
 const AGAIN: u32 = 4;
 
 pub(super) struct Sends;
@@ -31,7 +31,8 @@ impl Writes for Sends {
         0
     }
 
-    /// One operation from the first copy to the acknowledgement. None: the run ended before it came.
+    /// Sends one message, as a single operation from the first attempt to the acknowledgement. Returns `None` if the
+    /// run ends first.
     async fn write(&self, client: &mut Client, room: &str) -> Result<Option<u64>> {
         let text = client.fresh();
         let call = keyed(client, room, &text);
@@ -55,7 +56,7 @@ impl Writes for Sends {
                     return Ok(Some(seq));
                 }
                 Reply::Decided(answer) => bail!("a message to a public room is answered by node {node} with {answer}"),
-                // That this copy was not applied says nothing about the copies before it.
+                // This attempt was not applied, but earlier ones may have been.
                 Reply::NotApplied(_) => {}
                 Reply::Unknown(error) => open = Some(error),
             }
@@ -69,7 +70,7 @@ impl Writes for Sends {
     }
 }
 
-/// What makes two copies one message.
+/// Returns a call that is deduplicated by `client_id`, by idempotency key, or by both, chosen at random.
 fn keyed(client: &mut Client, room: &str, text: &str) -> Call {
     let by_id = json!({ "text": text, "client_id": text });
     match client.dice.random_range(0..3) {
@@ -79,7 +80,8 @@ fn keyed(client: &mut Client, room: &str, text: &str) -> Call {
     }
 }
 
-/// A copy of what was acknowledged before is no operation of the history: it must change nothing, and say so.
+/// Resends an acknowledged message, and checks that the response is a replay with the same seq. This is not recorded in
+/// the history.
 async fn again(client: &mut Client, call: Call, seq: u64) -> Result<()> {
     let node = client.node();
     if let Reply::Decided(answer) = client.ask(node, call).await? {

@@ -1,4 +1,5 @@
-//! Sessions: clients that go from node to node and carry their position along, so that any copy will do.
+//! The `sessions` workload: clients switch between nodes and pass their last position along, so that any node may serve
+//! their reads from its local state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,11 +20,12 @@ use crate::http::{Answer, Call, encoded};
 use crate::workload::messages;
 
 const CLIENTS: u64 = 4;
-/// Of each kind: users, whose display name is what is read, and rooms, whose last message is.
+/// The number of keys of each kind: users, whose value is the display name, and rooms, whose value is the last message.
 const KEYS: u64 = 2;
-/// Between two operations: less than a follower may be behind, so that without a position reads would go back.
+/// The maximum pause between two operations. It is shorter than a follower's lag can be, so that reads without a
+/// position would go back in time.
 const THINK: Duration = Duration::from_millis(8);
-/// Operations of one session.
+/// The number of operations in one session.
 const SESSION: u64 = 100;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -92,7 +94,7 @@ impl Key {
         }
     }
 
-    /// And the status that says that it is done.
+    /// Returns the call that writes the value, and the status that means success.
     fn write(&self, value: &str) -> (Call, u16) {
         match self {
             Self::User(user) => {
@@ -110,7 +112,8 @@ impl Key {
         }
     }
 
-    /// Whether the answer to a write of this value shows it. That of a message says its seq and nothing else.
+    /// Returns whether the response to a write shows the written value. Always `true` for a message, whose response has
+    /// only its seq.
     fn shows(&self, answer: &Answer, value: &str) -> Result<bool> {
         match self {
             Self::User(_) => Ok(self.seen(answer)?.0 == value),
@@ -118,7 +121,7 @@ impl Key {
         }
     }
 
-    /// The rev that the answer to a write says; a room's messages have their seqs for that.
+    /// Returns the rev from the response to a write. For a room, the message's seq serves as the rev.
     fn rev_written(&self, answer: &Answer) -> Result<u64> {
         let field = match self {
             Self::User(_) => "rev",
@@ -128,7 +131,7 @@ impl Key {
         rev.with_context(|| format!("no {field}: {answer}"))
     }
 
-    /// The value that the answer to a read shows, and its rev.
+    /// Returns the value and rev from the response to a read.
     fn seen(&self, answer: &Answer) -> Result<(String, u64)> {
         let json = answer.json()?;
         let (entity, rev, value) = match self {
@@ -136,14 +139,14 @@ impl Key {
             Self::Room(_) => (json.pointer("/messages/0"), "seq", "text"),
         };
         let found = entity.and_then(|entity| Some((entity.get(value)?.as_str()?, entity.get(rev)?.as_u64()?)));
-        let (value, rev) = found.with_context(|| format!("nothing that was written: {answer}"))?;
+        let (value, rev) = found.with_context(|| format!("no value in the response: {answer}"))?;
         Ok((value.to_owned(), rev))
     }
 }
 
 async fn work(mut client: Client) -> Result<()> {
     let keys = keys();
-    // The state that the session has seen, and how long it lasts.
+    // The latest position that the session has seen, and the number of operations that it has left.
     let (mut position, mut left): (Option<String>, u64) = (None, SESSION);
     while !client.is_stopping() {
         if left == 0 {
@@ -158,7 +161,7 @@ async fn work(mut client: Client) -> Result<()> {
             read(&mut client, &key, &mut position).await?;
         }
         if client.process != process {
-            // Who does not know whether he wrote begins anew.
+            // After a write with an unknown outcome, start a new session.
             (position, left) = (None, SESSION);
         }
         client.pause(THINK).await;
@@ -198,7 +201,7 @@ async fn write(client: &mut Client, key: &Key, position: &mut Option<String>) ->
             *position = Some(answer.position()?);
             client.record(Kind::Ok, WRITE, Entry { rev, ..entry });
         }
-        Reply::Decided(answer) => bail!("{} is there: {answer}", key.name()),
+        Reply::Decided(answer) => bail!("failed to write {}: {answer}", key.name()),
         reply => {
             client.record_failure(WRITE, key.name(), reply);
             client.back_off().await;
@@ -231,12 +234,12 @@ async fn read(client: &mut Client, key: &Key, position: &mut Option<String>) -> 
             let (value, rev) = (Some(json!(value)), Some(rev));
             client.record(Kind::Ok, READ, Entry { value, rev, ..entry });
         }
-        // A copy that was asked without a position may be older than what is read.
+        // Without a position, the node's local state may be older than the key's creation.
         Reply::Decided(answer) if answer.status == 404 && position.is_none() => {
             client.record_failure(READ, key.name(), Reply::Decided(answer));
         }
-        Reply::Decided(answer) => bail!("{} is there: {answer}", key.name()),
-        // A read that was not answered has done nothing.
+        Reply::Decided(answer) => bail!("failed to read {}: {answer}", key.name()),
+        // A read has no effect, so an unknown outcome counts as a failure.
         Reply::NotApplied(error) | Reply::Unknown(error) => {
             client.record_failure(READ, key.name(), Reply::NotApplied(error));
             client.back_off().await;

@@ -1,4 +1,4 @@
-//! A workload whose clients share rooms: what it writes is its own, everything else stands here.
+//! The common part of the workloads whose clients share rooms. Each such workload supplies only its way of writing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,23 +18,23 @@ use crate::history::{Entry, Kind, READ};
 use crate::http::Call;
 use crate::workload::{messages, page_of};
 
-/// Between two operations, so that the clients of all workloads leave time to the nodes on the same machine.
+/// The pause between two operations, so that the clients leave CPU time for the nodes on the same machine.
 const THINK: Duration = Duration::from_millis(3);
-/// A read shows at most so many messages: few, for they all go into the history.
+/// The maximum number of messages per read. It is small, because all of them are recorded in the history.
 const PAGE_MAX: u64 = 6;
 
-/// What clients do in a room.
+/// The part of a shared-rooms workload that differs between workloads.
 #[async_trait]
 pub(super) trait Writes: Send + Sync + 'static {
-    /// As the workload is named; its rooms' names begin with it.
+    /// Returns the workload's name, which is also the prefix of its room names.
     fn name(&self) -> &'static str;
 
     fn about(&self) -> &'static str;
 
-    /// One in so many operations reads; zero: none does.
+    /// Returns n such that one in n operations is a read, or 0 for no reads.
     fn reads(&self) -> u32;
 
-    /// Writes something. Answers with the last seq of it, if that is known.
+    /// Writes one or more messages to the room. Returns the seq of the last one, if it is known.
     async fn write(&self, client: &mut Client, room: &str) -> Result<Option<u64>>;
 }
 
@@ -116,7 +116,7 @@ async fn read(client: &mut Client, room: &str) -> Result<()> {
             client.record(Kind::Ok, READ, Entry { value, seq, ..entry });
         }
         Reply::NotApplied(error) | Reply::Unknown(error) => {
-            // A read that was not answered has done nothing.
+            // A read has no effect, so an unknown outcome counts as a failure.
             client.record_failure(READ, room, Reply::NotApplied(error));
             client.back_off().await;
         }

@@ -1,4 +1,5 @@
-//! Streams: subscribers that are cut off again and again and go on at another node, behind what they had.
+//! The `streams` workload: subscribers repeatedly disconnect, and resume on another node after the last event that they
+//! received.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,17 +24,17 @@ use crate::workload::messages;
 const ROOMS: u64 = 2;
 const WRITERS: u64 = 2;
 const SUBSCRIBERS: u64 = 4;
-/// Between two changes of one writer.
+/// The maximum pause between two changes by one writer.
 const THINK: Duration = Duration::from_millis(40);
-/// Events that one connection is read for at most, so that there are many resumptions.
+/// The maximum number of events read from one connection. It is small, so that there are many resumptions.
 const FRAMES_MAX: usize = 40;
-/// A connection on which nothing comes for so long is cut: its node may be paused.
+/// How long a connection may be silent before the client closes it, because its node may be paused.
 const QUIET: Duration = Duration::from_secs(2);
-/// Messages of a page of the drain: the most that the contract allows.
+/// The page size of the drain, which is the API's maximum.
 const DRAIN_PAGE: u64 = 500;
-/// How long the stream of one room may take to its end, when all is well again. Some thousands of events take seconds.
+/// The time-out for streaming one whole room after the faults. A few thousand events take seconds.
 const DRAINED_WITHIN: Duration = Duration::from_secs(60);
-/// An edited message is one of so many that its writer sent last.
+/// The number of a writer's most recent messages from which the target of an edit or redaction is picked.
 const RECENT: usize = 20;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -72,7 +73,7 @@ impl Workload for Streams {
             .collect()
     }
 
-    /// The rooms as each node has them, by pages and by its stream.
+    /// Reads every room from every node, both by pages and as a stream.
     async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
         let nodes = stage.cluster.ids();
         let first = *nodes.first().context("a cluster has nodes")?;
@@ -83,7 +84,7 @@ impl Workload for Streams {
                 let last = drain_pages(&mut client, node, &room, &position).await?;
                 let mut subscriber = Subscriber::new(client, 0);
                 subscriber.room = room;
-                let patience = Patience::new("the stream comes to the end of the room", DRAINED_WITHIN);
+                let patience = Patience::new("the stream reaches the end of the room", DRAINED_WITHIN);
                 while subscriber.at.after < last {
                     let begun = subscriber.connect(node, Cut::Behind(last)).await?;
                     ensure!(begun, "node {node} ends the stream early");
@@ -216,7 +217,7 @@ async fn write(mut client: Client) -> Result<()> {
                 }
                 client.record(Kind::Ok, f, Entry { seq, rev, ..entry });
             }
-            // An edit of a message whose redaction was of unknown outcome, or a second redaction.
+            // This is expected if the message was already redacted, for example by a request with an unknown outcome.
             Reply::Decided(answer) if f != SEND && matches!(answer.status, 404 | 409) => {
                 client.record_failure(f, &room, Reply::Decided(answer));
             }
@@ -231,31 +232,31 @@ async fn write(mut client: Client) -> Result<()> {
     Ok(())
 }
 
-/// A place in the stream.
+/// A position in the stream.
 #[derive(Debug, Clone, Default)]
 struct Place {
-    /// The last message up to it.
+    /// The seq of the last message at or before this position.
     after: u64,
-    /// The rev of the event there; none for a message.
+    /// The rev of the event at this position, or `None` if that event is a message.
     rev: Option<u64>,
     id: Option<String>,
 }
 
-/// When a connection is cut here.
+/// The point at which the subscriber closes a connection.
 #[derive(Debug, Clone, Copy)]
 enum Cut {
-    /// After so many events, or when it is time to stop.
+    /// After this many events, or when the run stops.
     After(usize),
-    /// Behind this message.
+    /// After the message with this seq.
     Behind(u64),
 }
 
 struct Subscriber {
     client: Client,
     room: String,
-    /// Behind everything that was delivered.
+    /// The position after the last received event.
     at: Place,
-    /// Earlier places of the last connection.
+    /// The positions of the events on the last connection, for rewinding.
     earlier: Vec<Place>,
 }
 
@@ -272,9 +273,9 @@ impl Subscriber {
     async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
             match self.client.dice.random_range(0..100) {
-                // By seq.
+                // Resume by seq instead of by event id.
                 0..15 => self.at.id = None,
-                // Once more behind an event that was delivered already.
+                // Rewind to an event that was already received.
                 15..30 if !self.earlier.is_empty() => self.at = self.client.pick(&self.earlier).clone(),
                 _ => {}
             }
@@ -289,7 +290,7 @@ impl Subscriber {
         Ok(())
     }
 
-    /// One connection. False: it did not begin.
+    /// Opens one connection and reads it until `cut`. Returns `false` if the stream could not be opened.
     async fn connect(&mut self, node: u64, cut: Cut) -> Result<bool> {
         let path = format!("/v1/rooms/{}/stream", encoded(&self.room));
         let after = self.at.after;
@@ -323,7 +324,7 @@ impl Subscriber {
                 refused.to_string()
             }
             Ok(Err(refused)) if matches!(refused.status, 429 | 503) => refused.to_string(),
-            // A copy that was asked by seq may be older than the room.
+            // When resuming by seq, the node's local state may be older than the room's creation.
             Ok(Err(refused)) if refused.status == 404 => refused.to_string(),
             Ok(Err(refused)) => bail!("node {node} refuses the stream: {refused}"),
             Err(error) => {
@@ -342,7 +343,7 @@ impl Subscriber {
         }
     }
 
-    /// What came, and how it ended where it was not cut here.
+    /// Reads events until `cut`. Returns them, together with the reason if the stream ended earlier.
     async fn read(&mut self, stream: &mut Stream, cut: Cut) -> Result<(Vec<Frame>, Option<String>)> {
         let mut frames = Vec::new();
         self.earlier.clear();
@@ -350,7 +351,7 @@ impl Subscriber {
             let event = match stream.next(QUIET).await {
                 Ok(Some(event)) => event,
                 Ok(None) => return Ok((frames, Some("ended".to_owned()))),
-                // Nothing came for a while, or the node is gone.
+                // The stream was silent for too long, or the node is gone.
                 Err(error) if is_cut(&error) => return Ok((frames, Some(format!("{error:#}")))),
                 Err(error) => return Err(error),
             };
@@ -360,7 +361,7 @@ impl Subscriber {
                 self.at.after = self.at.after.max(*seq);
             }
             self.at.rev = rev;
-            // Every event is a place to resume from.
+            // Every event must have an id to resume from.
             self.at.id = Some(
                 event
                     .id
@@ -381,12 +382,13 @@ impl Subscriber {
     }
 }
 
-/// Whether the connection broke or was quiet, and not that what came was nonsense.
+/// Returns whether the error is a broken or silent connection, rather than malformed data.
 fn is_cut(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.is::<reqwest::Error>()) || error.to_string().starts_with("no event within")
 }
 
-/// The event, and the rev of its place; none for a message, which shows that of its last edit.
+/// Parses an event, and returns it with the rev of its position. The rev is `None` for a message, because a message
+/// shows the rev of its last edit.
 fn frame_of(event: &stream::Event) -> Result<(Frame, Option<u64>)> {
     let number = |field: &str| event.data.get(field).and_then(Value::as_u64);
     let (seq, rev) = (number("seq"), number("rev"));

@@ -1,4 +1,4 @@
-//! The hooks of the rooms, and their receiver, which writes each request into the history.
+//! Creates a hook for each room, and runs the receiver, which records each request in the history.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -19,10 +19,12 @@ use crate::receiver::Receiver;
 use crate::workloads::Stage;
 use crate::workloads::asking::{any_node, well};
 
-/// The receiver refuses none, one or two requests before it accepts one: half of all. If it tossed a coin, some change of a
-/// long run would fail ten times in a row, and its room would wait for minutes.
+/// The maximum number of requests that the receiver refuses in a row for one room. It refuses half of all requests.
+/// With an independent coin toss for each, some change in a long run would fail ten times in a row and block its room
+/// for minutes.
 const REFUSALS_MAX: u32 = 2;
-/// The drain gives up when nothing new was accepted for so long. Faults may have made a hook back off for a while.
+/// How long the drain waits without a newly accepted delivery before it gives up. Faults may have made a hook back off
+/// for a while.
 const SILENCE_MAX: Duration = Duration::from_secs(120);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
@@ -32,14 +34,14 @@ pub(super) struct Hooks {
     _receiver: Receiver,
 }
 
-/// What the receiver knows.
+/// The receiver's state.
 #[derive(Debug)]
 struct Desk {
     history: Arc<History>,
-    /// With the refusals that are left for each room. Held for one draw.
+    /// The random number generator, and the remaining refusals for each room. Locked for one draw.
     dice: Mutex<(ChaCha8Rng, BTreeMap<String, u32>)>,
     accepted: Reached,
-    /// What was wrong with the first request that broke the contract.
+    /// The error of the first request that violated the API.
     complaint: OnceLock<String>,
 }
 
@@ -75,12 +77,12 @@ impl Hooks {
         })
     }
 
-    /// Until the receiver has all that was sent, or nothing comes any more.
+    /// Waits until the receiver has accepted all sent messages, or nothing new has arrived for `SILENCE_MAX`.
     pub(super) async fn wait_for(&self, sent: &Reached) -> Result<()> {
         let (mut lacked, mut since) = (u64::MAX, Instant::now());
         while lacked > 0 && since.elapsed() < SILENCE_MAX {
             if let Some(complaint) = self.desk.complaint.get() {
-                bail!("a request of a hook: {complaint}");
+                bail!("invalid hook request: {complaint}");
             }
             let lacks = self.desk.accepted.lacks(sent);
             if lacks < lacked {
@@ -96,7 +98,7 @@ impl Desk {
     fn answer(&self, request: &Request<Bytes>) -> Result<StatusCode> {
         let id = request.headers().get("webhook-id").context("no webhook-id")?.to_str()?;
         let change = serde_json::from_slice(request.body()).context("not JSON")?;
-        let delivery = delivery(id, 0, &change)?.with_context(|| format!("of another room: {change}"))?;
+        let delivery = delivery(id, 0, &change)?.with_context(|| format!("unexpected room: {change}"))?;
         let is_accepted = self.accepts(&delivery.room);
         let (process, value) = (self.history.new_client(), Some(json!(delivery)));
         let entry = Entry {

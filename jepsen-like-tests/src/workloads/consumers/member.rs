@@ -1,4 +1,5 @@
-//! A member of the group. It dies by forgetting its batch, or by closing its connection while it waits for one.
+//! A member of the consumer group. It simulates a crash by dropping its batch, or by closing its connection while it
+//! waits for one.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,17 +18,18 @@ use crate::workloads::asking::{ATTEMPT, Client, Reply};
 pub(super) const GROUP: &str = "workers";
 pub(super) const PATH: &str = "/v1/consumers/workers";
 const VISIBILITY_MS: u64 = 1000;
-/// The most that a group allows: no change becomes a dead letter.
+/// The largest `attempts_max` that a group allows, so that no change becomes a dead letter.
 const ATTEMPTS_MAX: u64 = 1000;
 const BATCH_MAX: u64 = 1000;
-/// One request in `SMALL_ONE_IN` asks for at most so many, which cuts a room's changes in two.
+/// The maximum size of a small batch. One request in `SMALL_ONE_IN` asks for a small batch, which splits a room's
+/// changes.
 const SMALL_BATCH_MAX: u64 = 3;
 const SMALL_ONE_IN: u32 = 4;
 const WAIT: Duration = Duration::from_millis(500);
 const THINK: Duration = Duration::from_millis(150);
-/// Of so many batches, one is not finished: the member dies or gives the rest back.
+/// One in this many batches is left unfinished: the member crashes or nacks the rest.
 const UNFINISHED_ONE_IN: u32 = 8;
-/// Of so many requests for a batch, one is dropped within `DROPPED_WITHIN`.
+/// One in this many requests for a batch is cancelled within `DROPPED_WITHIN`.
 const DROPPED_ONE_IN: u32 = 50;
 const DROPPED_WITHIN: Duration = Duration::from_millis(20);
 
@@ -41,7 +43,7 @@ pub(super) struct Member {
     processed: Arc<Reached>,
 }
 
-/// A delivery's id, and its message unless that is of another workload.
+/// A delivery's id and its message. The message is `None` if it belongs to another workload.
 type Item = (String, Option<Delivery>);
 
 impl Member {
@@ -73,7 +75,7 @@ impl Member {
         Ok(())
     }
 
-    /// Takes a batch and does not die. Returns whether there was one.
+    /// Fetches, processes and acknowledges one batch without crashing. Returns whether the batch was non-empty.
     pub(super) async fn finish_batch(&mut self) -> Result<bool> {
         let batch = self.next(BATCH_MAX, Duration::MAX).await?;
         self.process(&batch);
@@ -92,7 +94,7 @@ impl Member {
         Ok(())
     }
 
-    /// Empty also if no answer came, or the member did not live to see it.
+    /// Fetches the next batch. Returns an empty one if the request fails or takes longer than `lives`.
     async fn next(&mut self, max: u64, lives: Duration) -> Result<Vec<Item>> {
         let node = self.client.node();
         let (entry, value) = (Entry::of(GROUP, node), Some(json!(VISIBILITY_MS)));
@@ -136,7 +138,7 @@ impl Member {
         }
     }
 
-    /// Asks once: the group must deliver again what it has not heard of.
+    /// Sends an ack or a nack, without retrying. If it is lost, the group must deliver the changes again.
     async fn reply(&mut self, f: &str, verb: &str, batch: &[Item]) -> Result<()> {
         if batch.is_empty() {
             return Ok(());

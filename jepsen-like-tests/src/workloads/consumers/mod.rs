@@ -1,7 +1,9 @@
-//! Consumers: messages go to a group whose members die at work, and to hooks whose receiver fails half the time.
+//! The `consumers` workload: messages are delivered to a consumer group whose members crash, and to hooks whose
+//! receiver fails half the time.
 //!
-//! The group has the messages of all rooms, also those of other workloads, which its members acknowledge and leave out of
-//! the history. Each room has a hook of its own, because a hook that backs off would never keep up with those other rooms.
+//! The group gets the messages of all rooms. Its members acknowledge those of other workloads, but do not record them
+//! in the history. Each room has its own hook, because a hook that backs off could never keep up with the other
+//! workloads' rooms.
 
 mod hooks;
 mod member;
@@ -30,9 +32,10 @@ use crate::workload::messages;
 const ROOMS: [&str; 6] = ["queue-0", "queue-1", "queue-2", "queue-3", "queue-4", "queue-5"];
 const SENDERS: u64 = 3;
 const MEMBERS: u64 = 3;
-/// Messages come in bursts, so that members get batches.
+/// The maximum number of messages in a burst. Bursts ensure that members get batches of several messages.
 const BURST_MAX: u64 = 5;
-/// About two messages a second for each room. A hook that backs off half the time delivers about six.
+/// The maximum pause between bursts. It gives about two messages a second per room, and a hook that backs off half the
+/// time can deliver about six.
 const THINK: Duration = Duration::from_millis(1500);
 
 #[derive(Debug, Default)]
@@ -42,7 +45,7 @@ pub struct Consumers {
     hooks: OnceLock<Hooks>,
 }
 
-/// The highest seq of each room. It only tells the drain when to stop.
+/// The highest seq seen in each room. Used only to decide when the drain can stop.
 #[derive(Debug, Default)]
 struct Reached(Mutex<BTreeMap<String, u64>>);
 
@@ -58,7 +61,7 @@ impl Reached {
         rooms.get(room).copied().unwrap_or_default()
     }
 
-    /// How many messages it is behind.
+    /// Returns the number of messages by which `self` is behind `goal`.
     fn lacks(&self, goal: &Self) -> u64 {
         ROOMS
             .iter()
@@ -74,7 +77,7 @@ impl Workload for Consumers {
     }
 
     fn about(&self) -> &'static str {
-        "three members of a group that die at work, and hooks whose receiver fails half the time"
+        "three members of a group that crash while processing, and hooks whose receiver fails half the time"
     }
 
     fn receives(&self) -> bool {
@@ -86,10 +89,10 @@ impl Workload for Consumers {
         for room in ROOMS {
             stage.cluster.create_room(node, room).await?;
         }
-        // A new cluster takes groups when its version has risen.
+        // This retries, because a new cluster accepts groups only after its cluster version has been raised.
         well(stage, node, member::make_group(), 200).await?;
         let hooks = Hooks::make(stage).await?;
-        self.hooks.set(hooks).ok().context("it was prepared before")
+        self.hooks.set(hooks).ok().context("the workload was already prepared")
     }
 
     fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
@@ -98,7 +101,7 @@ impl Workload for Consumers {
         (0..SENDERS).map(sender).chain((0..MEMBERS).map(member)).collect()
     }
 
-    /// Goes on while something comes. The checker names what is missing then.
+    /// Consumes until all sent messages have arrived or deliveries stop. The checker reports any that are missing.
     async fn drain(&self, stage: &Arc<Stage>) -> Result<()> {
         let mut last = Member::new(stage, MEMBERS, self.processed.clone());
         let mut came = Instant::now();
@@ -107,7 +110,7 @@ impl Workload for Consumers {
                 came = Instant::now();
             }
         }
-        let hooks = self.hooks.get().context("it was not prepared")?;
+        let hooks = self.hooks.get().context("the workload was not prepared")?;
         hooks.wait_for(&self.sent).await?;
 
         let (mut client, node) = (Client::new(stage, "consumer-end", 0), any_node(stage)?);
@@ -159,7 +162,7 @@ async fn send_bursts(mut client: Client, sent: Arc<Reached>) -> Result<()> {
     Ok(())
 }
 
-/// The message that a change tells of. None: it is of another workload's room.
+/// Extracts the message from a change. Returns `None` if its room belongs to another workload.
 fn delivery(id: &str, attempt: u64, change: &Value) -> Result<Option<Delivery>> {
     let missing = |what| format!("a message without {what}: {change}");
     let room = change["room"].as_str().with_context(|| missing("room"))?;

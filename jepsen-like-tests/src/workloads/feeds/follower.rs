@@ -1,4 +1,4 @@
-//! Whoever follows all rooms of a user: by a stream or by asking again and again, at one node after the other.
+//! A client that follows a user's feed of all their rooms, by streaming or long polling, and keeps switching nodes.
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use crate::http::{Answer, Call};
 use crate::stream::{Event, Stream};
 use crate::workloads::asking::{ATTEMPT, Client, Reply, well};
 
-/// Events of one connection.
+/// The maximum number of events read from one connection.
 const EVENTS_MAX: usize = 60;
-/// A stream that is quiet for so long is given up: its node may be paused.
+/// How long a stream may be silent before the client closes it, because its node may be paused.
 const QUIET: Duration = Duration::from_secs(2);
 /// How long one request waits for an event.
 const WAIT: Duration = Duration::from_millis(500);
@@ -23,13 +23,13 @@ const WAIT: Duration = Duration::from_millis(500);
 pub(super) struct Follower {
     client: Client,
     user: String,
-    /// Behind everything that was told. None: he begins anew.
+    /// The position after the last received event. `None` if the client must start again from the overview.
     pub(super) position: Option<String>,
-    /// Earlier places of the last connection.
+    /// The positions of the events on the last connection, for rewinding.
     earlier: Vec<String>,
 }
 
-/// What came, and whether the position is none any more.
+/// The events from one connection or poll, and whether the position has expired.
 struct Came {
     events: Vec<Told>,
     is_expired: bool,
@@ -54,7 +54,7 @@ impl Follower {
                 }
                 continue;
             };
-            // Once more behind an event that was told already.
+            // Sometimes rewind to an event that was already received.
             let position = match self.client.dice.random_range(0..100) {
                 0..15 if !self.earlier.is_empty() => self.client.pick(&self.earlier).clone(),
                 _ => position,
@@ -90,7 +90,7 @@ impl Follower {
         );
     }
 
-    /// The overview, from which the feed goes on. False: there was none.
+    /// Fetches the overview, whose position the feed continues from. Returns `false` if the request failed.
     async fn look(&mut self, node: u64) -> Result<bool> {
         self.client.record(Kind::Invoke, LOOK, Entry::of(&self.user, node));
         match self
@@ -143,7 +143,7 @@ impl Follower {
         while events.len() < events_max && !self.client.is_stopping() {
             let event = match stream.next(QUIET).await {
                 Ok(Some(event)) => event,
-                // The node ended it, is gone, or has nothing to tell.
+                // Stop if the node ends the stream, is gone, or stays silent.
                 Ok(None) => break,
                 Err(error) if is_cut(&error) => break,
                 Err(error) => return Err(error),
@@ -184,7 +184,7 @@ impl Follower {
         }
     }
 
-    /// The events, and whether there are more.
+    /// Parses a sync response and advances the position. Returns the events and whether more are available.
     fn synced(&mut self, answer: &Answer) -> Result<(Vec<Told>, bool)> {
         let mut json = answer.json()?;
         let mut events = Vec::new();
@@ -211,13 +211,13 @@ impl Follower {
         Ok(Err(refused.to_string()))
     }
 
-    /// Follows to the end on a node that is well, and writes down what the overview there shows.
+    /// Reads the feed up to `end` from a healthy node, and then records that node's overview.
     pub(super) async fn come_to(&mut self, node: u64, end: &str) -> Result<()> {
         while self.position.is_none() {
             self.look(node).await?;
         }
         loop {
-            let position = self.position.clone().context("he has looked")?;
+            let position = self.position.clone().context("the overview sets a position")?;
             let call = Call::get(format!("/v1/sync?position={position}")).as_user(&self.user);
             self.client.record(Kind::Invoke, READ, Entry::of(&self.user, node));
             let answer = well(&self.client.stage, node, call.min_position(end), 200).await?;
@@ -265,7 +265,7 @@ fn told(event: String, data: Value) -> Result<Told> {
     Ok(Told { event, ..told })
 }
 
-/// Whether the connection broke or was quiet, and not that what came was nonsense.
+/// Returns whether the error is a broken or silent connection, rather than malformed data.
 fn is_cut(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.is::<reqwest::Error>()) || error.to_string().starts_with("no event within")
 }

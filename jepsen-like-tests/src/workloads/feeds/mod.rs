@@ -1,5 +1,5 @@
-//! Feeds: people who talk, read, come, go and are banned, each with a follower of all his rooms that is cut off and goes on
-//! at other nodes.
+//! The `feeds` workload: users send and read messages, join, leave and are banned. For each user, a client follows the
+//! feed of all their rooms, and keeps disconnecting and resuming on other nodes.
 
 mod follower;
 mod people;
@@ -24,19 +24,19 @@ use crate::workload::messages;
 
 const USERS: u64 = 10;
 const ROOMS: u64 = 3;
-/// Makes the rooms and bans people from them.
+/// The user who creates the rooms and bans other users from them.
 const OWNER: &str = "feed-owner";
 const DRAIN_PAGE: u64 = 500;
 
 #[derive(Debug, Default)]
 pub struct Feeds {
-    /// Where each follower has come to; in the end he goes on there.
+    /// The position at which each follower stopped. The drain resumes from there.
     places: Arc<Places>,
 }
 
 type Places = Mutex<BTreeMap<u64, Option<String>>>;
 
-/// The last seq of each room that anybody has heard of.
+/// The highest seq of each room that any client has seen.
 type Seqs = Arc<[AtomicU64]>;
 
 #[async_trait]

@@ -1,4 +1,4 @@
-//! What the people do whose feeds are followed, and who bans them.
+//! Simulates the users whose feeds are followed, and the room owner who bans them.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -16,12 +16,12 @@ use crate::workload::messages;
 use crate::workloads::asking::{ATTEMPT, Client, Reply};
 
 const THINK: Duration = Duration::from_millis(300);
-/// How long somebody is banned, and from one ban to the next.
+/// The maximum length of a ban, and the maximum pause between two bans.
 const BANNED: Duration = Duration::from_secs(1);
-/// An edited message is one of so many that its writer sent last.
+/// The number of a user's most recent messages from which the target of an edit is picked.
 const RECENT: usize = 10;
 
-/// One person: talks, mentions others, edits, redacts, reacts, reads, leaves and comes back.
+/// Simulates one user, who sends, mentions, edits, redacts, reacts, reads, leaves and rejoins.
 pub(super) async fn live(mut client: Client, me: String, seqs: Seqs) -> Result<()> {
     let mut mine: Vec<(u64, u64)> = Vec::new();
     while !client.is_stopping() {
@@ -80,7 +80,7 @@ fn member(room: &str, user: &str) -> String {
     format!("/v1/rooms/{}/members/{}", encoded(room), encoded(user))
 }
 
-/// Often nobody, sometimes somebody, who may have left.
+/// Returns one random user to mention in a third of the cases, and none otherwise. The user may have left the room.
 fn mentions(client: &mut Client) -> Vec<String> {
     let number = client.dice.random_range(0..3 * USERS);
     (number < USERS).then(|| user(number)).into_iter().collect()
@@ -107,7 +107,8 @@ async fn read(client: &mut Client, node: u64, room: &str, me: &str, seq: u64) ->
     Ok(())
 }
 
-/// Bans one person after the other. What is said before and after tells what happened while he was banned.
+/// Bans one user at a time. Sends a message at the start and at the end of each ban, whose revs mark a range in which
+/// the user was certainly banned.
 pub(super) async fn ban(mut client: Client) -> Result<()> {
     while !client.is_stopping() {
         client.pause(BANNED).await;
@@ -150,7 +151,7 @@ pub(super) async fn ban(mut client: Client) -> Result<()> {
             None => client.record_failure(
                 BAN,
                 &room,
-                Reply::Unknown("it is not known from when to when".to_owned()),
+                Reply::Unknown("the ban's rev range is unknown".to_owned()),
             ),
         }
         ask(&mut client, Call::new(Method::DELETE, path)).await?;
@@ -163,7 +164,7 @@ async fn ask(client: &mut Client, call: Call) -> Result<Reply> {
     client.settle(node, call.as_user(OWNER), Duration::ZERO, ATTEMPT).await
 }
 
-/// The rev at which this is said.
+/// Sends a message as the owner and returns its rev, or `None` if it was not acknowledged.
 async fn say(client: &mut Client, room: &str) -> Result<Option<u64>> {
     let text = client.fresh();
     match ask(client, Call::post(messages(room), &json!({ "text": text }))).await? {

@@ -1,4 +1,4 @@
-//! Who wants a lock, and who only looks.
+//! The clients that compete for locks, and the client that only observes them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,9 +15,9 @@ use crate::history::{Entry, Kind};
 use crate::http::Call;
 use crate::workloads::asking::{ATTEMPT, Client, Reply};
 
-/// Between two attempts of one contender, and between two looks.
+/// The maximum pause between two attempts of a contender, and between two reads of the observer.
 const THINK: Duration = Duration::from_millis(60);
-/// How often an attempt that would wait is cancelled, and after how long at most.
+/// The probability that a waiting acquire is cancelled, which happens within `CANCEL_AFTER`.
 const CANCELLED: f64 = 0.15;
 const CANCEL_AFTER: Duration = Duration::from_millis(600);
 
@@ -106,7 +106,7 @@ impl Contender {
     }
 }
 
-/// Looks at the locks again and again.
+/// Reads the state of random locks until the run stops.
 pub(super) async fn look_on(mut client: Client, manners: Manners) -> Result<()> {
     while !client.is_stopping() {
         let number = client.dice.random_range(0..manners.locks);
@@ -122,7 +122,7 @@ pub(super) async fn look_on(mut client: Client, manners: Manners) -> Result<()> 
                 let value = Some(json!(seen(&answer.json()?)?));
                 client.record(Kind::Ok, LOOK, Entry { value, ..entry });
             }
-            // Nobody has asked for it yet.
+            // No client has requested this lock yet.
             Reply::Decided(answer) if answer.status == 404 => {
                 client.record_failure(LOOK, &lock, Reply::Decided(answer));
             }
@@ -147,7 +147,7 @@ fn seen(shown: &Value) -> Result<Seen> {
     };
     let holders = list("holders")?;
     if holders.len() > 1 {
-        bail!("two hold an exclusive lock: {shown}");
+        bail!("an exclusive lock has several holders: {shown}");
     }
     let holder = holders.first().map(|holder| {
         let token = holder.get("token").and_then(Value::as_u64);

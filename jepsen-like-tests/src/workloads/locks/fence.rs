@@ -1,17 +1,17 @@
-//! A resource outside the cluster that is guarded by tokens: it keeps the greatest one it has seen of each lock and
-//! refuses smaller ones.
+//! Simulates an external resource that is guarded by fencing tokens. It keeps the greatest token seen for each lock,
+//! and refuses smaller ones.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
 #[derive(Debug, Default)]
 pub(super) struct Fence {
-    /// Held for one comparison. By lock: the greatest token, and how many writes were accepted.
+    /// For each lock, the greatest token seen and the number of accepted writes. Locked for one comparison.
     seen: Mutex<BTreeMap<String, (u64, u64)>>,
 }
 
 impl Fence {
-    /// The place of this write among those accepted; none where a greater token was seen.
+    /// Accepts a write and returns its number, counted from 1. Returns `None` if a greater token has been seen.
     pub(super) fn write(&self, lock: &str, token: u64) -> Option<u64> {
         let mut seen = self.seen.lock().expect("no holder of this lock panics");
         let (greatest, accepted) = seen.entry(lock.to_owned()).or_default();

@@ -1,5 +1,5 @@
-//! What is done under a lock: renewals, additions to its counter, writes to the fenced resource, and at the end a release,
-//! or nothing, so that it expires.
+//! The actions of a client that holds a lock: it renews the lock, increments its counter, and writes to the fenced
+//! resource. Finally it releases the lock or lets it expire.
 
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ use crate::history::{Entry, Kind};
 use crate::http::{Answer, Call, encoded};
 use crate::workloads::asking::{ATTEMPT, Client, Reply};
 
-/// Deeds of one hold.
+/// The maximum number of actions while holding a lock.
 const DEEDS_MAX: u64 = 4;
-/// How often a lock is not given back.
+/// The probability that a lock is left to expire instead of being released.
 const ABANDONED: f64 = 0.25;
-/// What a long pause is, in ttls.
+/// The length of a long pause, as a multiple of the ttl.
 const LONG_PAUSE: f64 = 1.6;
 
 pub(super) struct Hold<'a> {
@@ -32,11 +32,11 @@ pub(super) struct Hold<'a> {
     pub(super) ttl: Duration,
 }
 
-/// Whether there is anything left to do under the lock.
+/// Whether the holder may continue after an action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Goes {
     On,
-    /// Nothing more may be written: what was written before may come later.
+    /// The holder must stop writing, because an earlier request with an unknown outcome may still take effect.
     Back,
     Lost,
 }
@@ -71,7 +71,7 @@ impl Hold<'_> {
 
     async fn renew(&mut self) -> Result<Goes> {
         let (node, token) = (self.client.node(), self.token);
-        // Without a ttl it is renewed for as long as before.
+        // Without a ttl, the lock is renewed with its previous ttl.
         let ttl_ms = self
             .client
             .dice
@@ -84,7 +84,7 @@ impl Hold<'_> {
         self.client
             .record(Kind::Invoke, RENEW, Entry { value, ..entry.clone() });
         let call = Call::post(format!("{}/renew", lock_path(self.lock)), &json!(under));
-        // As the contract advises: without a key.
+        // Renew without an idempotency key, as the API's documentation advises.
         let reply = self.client.ask(node, call).await?;
         self.end(RENEW, entry, reply, 200, |_| Ok((None, None)))
     }
@@ -111,8 +111,8 @@ impl Hold<'_> {
         self.client.record(Kind::Invoke, ADD, Entry { value, ..entry.clone() });
         let read = match self.client.ask(node, Call::get(counter_path(&counter))).await? {
             Reply::Decided(answer) if answer.status == 200 => answer,
-            Reply::Decided(answer) => bail!("a counter is there: {answer}"),
-            // Nothing was written.
+            Reply::Decided(answer) => bail!("failed to read an existing counter: {answer}"),
+            // Only the read failed, so nothing was written.
             Reply::NotApplied(error) | Reply::Unknown(error) => {
                 self.client.record_failure(ADD, &counter, Reply::NotApplied(error));
                 return Ok(Goes::On);
@@ -131,7 +131,8 @@ impl Hold<'_> {
         self.end(ADD, entry, reply, 200, |answer| {
             let rev = answer.json()?.get("rev").and_then(Value::as_u64);
             let rev = rev.with_context(|| format!("no rev: {answer}"))?;
-            // A repetition shows the counter as it is by then: nobody says at which rev this one was written.
+            // A replayed response shows the counter's current state. If the counter has changed since, the rev of this
+            // write is unknown.
             let rev = (counted(answer)? == from + 1).then_some(rev);
             Ok((Some(json!(Added { from })), rev))
         })
@@ -152,7 +153,7 @@ impl Hold<'_> {
         if seq.is_some() { Goes::On } else { Goes::Lost }
     }
 
-    /// Writes down the end of what was asked, and says how it goes on.
+    /// Records the completion of an operation, and returns whether the holder may continue.
     fn end(
         &mut self,
         f: &str,

@@ -1,5 +1,5 @@
-//! Locks: contenders that take, renew, lose and give back a few locks, and count under them. Two workloads: in one the
-//! counters are guarded by the tokens, in the other, the control, by nothing but good faith.
+//! The lock workloads: clients acquire, renew, lose and release a few locks, and increment counters while holding them.
+//! In `locks`, fencing tokens guard the counters. In the control, `locks-unfenced`, nothing does.
 
 mod contender;
 mod fence;
@@ -24,20 +24,20 @@ use crate::checker::updates::{DRAIN as DRAIN_COUNTER, Updates};
 use crate::history::{Entry, Kind};
 use crate::http::{Answer, Call, encoded};
 
-/// How contenders behave.
+/// The parameters of a lock workload.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Manners {
-    /// Begins the names of its locks and counters.
+    /// The prefix of the workload's lock names, which its counter names also contain.
     name: &'static str,
     locks: u64,
     contenders: u64,
-    /// One of these for each attempt.
+    /// The ttls from which each attempt picks one. The same applies to `waits_ms`.
     ttls_ms: &'static [u64],
     waits_ms: &'static [u64],
-    /// Whether writes name their token.
+    /// Whether writes carry the fencing token.
     is_fenced: bool,
-    /// How often a client stops for longer than the ttl between reading and writing, as a long collection of garbage
-    /// would have it do.
+    /// The probability that a client pauses for longer than the ttl between reading and writing, as in a long garbage
+    /// collection.
     long_pauses: f64,
 }
 
@@ -45,7 +45,7 @@ const FENCED: Manners = Manners {
     name: "lock",
     locks: 3,
     contenders: 6,
-    // Short, so that holds end by themselves within a run; 2 s is longer than an election.
+    // The ttls are short, so that locks expire during a run. 2 s is longer than an election.
     ttls_ms: &[500, 1000, 2000],
     waits_ms: &[0, 400, 3000],
     is_fenced: true,
@@ -62,14 +62,15 @@ const UNFENCED: Manners = Manners {
     long_pauses: 0.3,
 };
 
-/// How long the drain waits for a lock: the longest ttl, and an election.
+/// How long the drain waits for a lock. It covers the longest ttl plus an election.
 const DRAIN_WAIT: Duration = Duration::from_secs(20);
 
-/// Locks whose tokens guard what is done under them.
+/// The lock workload whose writes are guarded by fencing tokens.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Locks;
 
-/// The control: the same on counters that know nothing of tokens. It must lose updates, or nothing was tried.
+/// The control workload, whose writes carry no token. It must lose updates, or the test is too weak to find such
+/// losses.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct UnfencedLocks;
 
@@ -131,7 +132,7 @@ fn lock(manners: &Manners, number: u64) -> String {
     format!("{}-{number}", manners.name)
 }
 
-/// The counter that is counted under the lock.
+/// Returns the name of the counter that the lock protects.
 fn counter(lock: &str) -> String {
     format!("counter-{lock}")
 }
@@ -144,12 +145,12 @@ fn lock_path(lock: &str) -> String {
     format!("/v1/locks/{}", encoded(lock))
 }
 
-/// Where the counter is, as an answer shows it.
+/// Returns the counter's value from a response.
 fn counted(answer: &Answer) -> Result<u64> {
     let user = answer.json()?;
     let shown = user.get("display_name").and_then(Value::as_str);
-    let shown = shown.with_context(|| format!("a counter that shows nothing: {answer}"))?;
-    shown.parse().with_context(|| format!("no number: {answer}"))
+    let shown = shown.with_context(|| format!("a counter without a value: {answer}"))?;
+    shown.parse().with_context(|| format!("the counter is not a number: {answer}"))
 }
 
 async fn prepare(manners: Manners, stage: &Arc<Stage>) -> Result<()> {
@@ -181,7 +182,7 @@ fn clients(manners: Manners, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Resul
     clients
 }
 
-/// Each lock can be taken, and each counter is read, when all is well again.
+/// Checks that each lock can be acquired after the faults, and reads each counter's final value.
 async fn drain(manners: Manners, stage: &Arc<Stage>) -> Result<()> {
     for number in 0..manners.locks {
         let lock = lock(&manners, number);
