@@ -1,4 +1,4 @@
-//! The `quorate` command line, run as a user would run it.
+//! Runs the `quorate` command line as a user would.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -6,20 +6,20 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use tokio::process::{Child, Command};
 
-/// What a command left behind.
+/// The exit code and output of a command.
 #[derive(Debug, Clone)]
 pub struct Output {
-    /// None when a signal ended it.
+    /// The exit code. `None` if a signal killed the process.
     pub code: Option<i32>,
     pub stdout: String,
     pub stderr: String,
 }
 
-/// A command with its output caught; it dies with the value that runs it.
+/// Builds a command whose output is captured. Its process is killed when its handle is dropped.
 pub fn command(binary: &std::path::Path, args: &[&str]) -> Command {
     let mut command = Command::new(binary);
     command.args(args);
-    // Settings of whoever runs the tests must not leak into them.
+    // Keep the developer's own `QUORATE_*` settings out of the tests.
     for (name, _) in std::env::vars_os() {
         if name.to_string_lossy().starts_with("QUORATE_") {
             command.env_remove(name);
@@ -33,13 +33,13 @@ pub fn command(binary: &std::path::Path, args: &[&str]) -> Command {
     command
 }
 
-/// Runs it to its end, at most `within`.
+/// Runs the command until it exits. Fails if that takes longer than `within`.
 pub async fn run(mut command: Command, within: Duration) -> Result<Output> {
     let child = command.spawn().context("failed to start the command line")?;
     finish(child, within).await
 }
 
-/// Waits for the end of a command that was started before.
+/// Waits until an already started command exits. Fails if that takes longer than `within`.
 pub async fn finish(child: Child, within: Duration) -> Result<Output> {
     let ended = tokio::time::timeout(within, child.wait_with_output()).await;
     let output = ended.with_context(|| format!("the command still runs after {within:?}"))??;

@@ -1,4 +1,4 @@
-//! A node's disk: what it holds survives the node, as far as it was synced.
+//! A node's simulated disk. Synced data survives a crash of the node.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,8 +26,7 @@ impl Disk {
         }
     }
 
-    /// What a process finds that is started after a crash: all that was synced, and of the rest some of the
-    /// first, as the dice say.
+    /// Returns the disk as a restarted process finds it: all synced writes, and a random prefix of the unsynced ones.
     pub(crate) fn after_crash(&self, dice: &mut ChaCha8Rng) -> Self {
         let kept = |all: usize, dice: &mut ChaCha8Rng| match dice.random_bool(0.5) {
             true => 0,
@@ -41,7 +40,7 @@ impl Disk {
         }
     }
 
-    /// What was synced on the disk of a node that has crashed.
+    /// Returns a copy of the synced contents. The node must be down.
     pub(crate) fn copy(&self) -> Self {
         Self {
             log: self.log.crash(),
@@ -49,20 +48,20 @@ impl Disk {
         }
     }
 
-    /// The checks that a process makes before it starts (see `quorate_storage::check_agreement`).
+    /// Runs the checks that a real node makes at startup (see `quorate_storage::check_agreement`).
     pub(crate) fn check(&self, dir: &NodeDir) -> Result<(), String> {
         let applied = self.state.applied().map_err(|error| error.to_string())?.last;
         check_agreement(dir, &self.log.state(), applied, self.state.installed()).map_err(|error| error.to_string())
     }
 }
 
-/// How long a disk takes to sync, which faults change.
+/// How long a disk takes to sync. The slow-disk fault changes this.
 #[derive(Debug)]
 pub(crate) struct Speed {
     sync_ms_max: AtomicU64,
 }
 
-/// Of a disk that is well.
+/// The longest sync of a healthy disk.
 pub(crate) const SYNC_MS_MAX: u64 = 3;
 
 impl Default for Speed {
@@ -79,7 +78,7 @@ impl Speed {
     }
 }
 
-/// Syncs for as long as the node runs.
+/// Syncs the log at random intervals for as long as the node runs.
 pub(crate) async fn keep_syncing(log: MemoryLog, speed: Arc<Speed>, mut dice: ChaCha8Rng) {
     loop {
         let max = speed.sync_ms_max.load(Ordering::Relaxed);
@@ -90,13 +89,13 @@ pub(crate) async fn keep_syncing(log: MemoryLog, speed: Arc<Speed>, mut dice: Ch
     }
 }
 
-/// What else a node keeps, each synced at once.
+/// A node's persistent data besides its log and state. Changes are durable immediately.
 #[derive(Default)]
 pub(crate) struct Identity {
     pub(crate) cluster_id: Mutex<Option<String>>,
 }
 
-/// Where a node keeps the files of snapshots.
+/// Returns the directory for a node's snapshot files.
 pub(crate) fn snapshot_dir(dir: &NodeDir) -> PathBuf {
     dir.tmp_dir().join("snapshot")
 }

@@ -1,4 +1,4 @@
-//! What is done to a simulated cluster, as the dice of its seed say.
+//! The faults of a simulated cluster, chosen at random from the seed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -8,16 +8,16 @@ use rand::RngExt;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-/// Between the beginnings of two faults.
+/// The time between the starts of two faults.
 const PAUSE_MS: std::ops::Range<u64> = 50..2500;
-/// Until a crashed node is started again, and until a broken link is mended.
+/// How long a fault lasts, for example until a crashed node restarts or a broken link is repaired.
 const LASTS_MS: std::ops::Range<u64> = 50..6000;
-/// Longest sync of a slow disk.
+/// The range from which a slow disk's longest sync time is drawn.
 const SLOW_SYNC_MS: std::ops::Range<u64> = 20..400;
-/// Longest way of a message over a slow network; a network that is well takes up to [`LATENCY_MS_MAX`].
+/// The range from which a slow network's highest latency is drawn. A healthy network takes up to [`LATENCY_MS_MAX`].
 const SLOW_LATENCY_MS: std::ops::Range<u64> = 20..200;
 pub(crate) const LATENCY_MS_MAX: u64 = 5;
-/// What the membership shrinks to and grows to.
+/// The limits of the cluster's size when nodes are added and removed.
 const MEMBERS_MIN: usize = 3;
 const MEMBERS_MAX: usize = 6;
 const JUMP_MS: std::ops::Range<i64> = -7_200_000..7_200_000;
@@ -25,25 +25,25 @@ const JUMP_MS: std::ops::Range<i64> = -7_200_000..7_200_000;
 /// How a link is broken.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Cut {
-    /// What is sent waits, as TCP makes it wait behind lost packets.
+    /// Messages are delayed until the link is repaired, as when TCP retransmits lost packets.
     Hold,
-    /// What is sent is lost, and connections with it.
+    /// Messages are lost, and open connections time out.
     Drop,
-    /// The same in one direction.
+    /// Like `Drop`, but in one direction only.
     OneWay,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Fault {
-    /// The process ends and its connections with it; what was not synced is lost.
+    /// The process dies and its connections are closed. Unsynced writes may be lost.
     Crash {
         nodes: Vec<u64>,
     },
-    /// The same, and nobody is told.
+    /// Like `Crash`, but peers do not see the connections close.
     PowerLoss {
         nodes: Vec<u64>,
     },
-    /// No messages between the two sides.
+    /// No messages pass between the two groups of nodes.
     Partition {
         cut: Cut,
         one: Vec<u64>,
@@ -60,7 +60,7 @@ pub(crate) enum Fault {
         node: u64,
         by_ms: i64,
     },
-    /// The node's disk is copied, and the copy may be put back later.
+    /// The node's disk is copied. The node may later be restarted on that outdated copy.
     CopyDisk {
         node: u64,
     },
@@ -72,14 +72,14 @@ pub(crate) enum Fault {
     RemoveNode {
         node: u64,
     },
-    /// A node is lost for ever, and another takes its place.
+    /// A node is lost permanently, and a new node replaces it.
     ReplaceNode {
         node: u64,
     },
 }
 
 impl Fault {
-    /// For counting.
+    /// Returns the label under which the fault is counted.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
             Self::Crash { nodes } if nodes.len() > 1 => "crash of several",
@@ -108,19 +108,19 @@ impl fmt::Display for Fault {
     }
 }
 
-/// What the dice may choose from.
+/// The state of the cluster that determines which faults are possible.
 pub(crate) struct Situation {
-    /// Members that are not lost for ever.
+    /// The members that are not permanently lost.
     pub(crate) members: BTreeSet<u64>,
     pub(crate) running: BTreeSet<u64>,
-    /// Links that are broken already, by their two ends, the smaller first.
+    /// The links that are already broken, keyed by their two node ids, the smaller first.
     pub(crate) broken: BTreeMap<(u64, u64), Cut>,
-    /// Whether the membership may change: no other change is known to be under way.
+    /// Whether the membership may change: no other change is known to be in progress, and all members are running.
     pub(crate) may_change: bool,
     pub(crate) leader: Option<u64>,
 }
 
-/// The next fault, how long it lasts, and when the one after it comes.
+/// The next fault, its duration, and the pause until the fault after it.
 pub(crate) struct Drawn {
     pub(crate) fault: Option<Fault>,
     pub(crate) lasts: Duration,
@@ -129,7 +129,7 @@ pub(crate) struct Drawn {
 
 pub(crate) fn draw(dice: &mut ChaCha8Rng, situation: &Situation) -> Drawn {
     let fault = draw_fault(dice, situation);
-    // Most are short, some long.
+    // Most faults are short, and a few are long.
     let longest = LASTS_MS.start.max(LASTS_MS.end >> dice.random_range(0..5));
     Drawn {
         fault,
@@ -142,7 +142,7 @@ fn draw_fault(dice: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
     let running: Vec<u64> = situation.running.iter().copied().collect();
     let members: Vec<u64> = situation.members.iter().copied().collect();
     let any = *running.choose(dice)?;
-    // Leaders are where it hurts.
+    // Prefer the leader, because faults there have the most effect.
     let node = situation.leader.filter(|_| dice.random_bool(0.4)).unwrap_or(any);
     let several = |dice: &mut ChaCha8Rng| {
         let mut nodes = running.clone();
@@ -183,7 +183,7 @@ fn partition(dice: &mut ChaCha8Rng, situation: &Situation, members: &[u64], node
     let mut others: Vec<u64> = members.iter().copied().filter(|other| *other != node).collect();
     others.shuffle(dice);
     let (one, other) = match dice.random_range(0..3) {
-        // One link: each of the two is still reached by the others.
+        // Cut a single link. The other nodes still reach both of its ends.
         0 => (vec![node], others.into_iter().take(1).collect()),
         1 => (vec![node], others),
         _ => {

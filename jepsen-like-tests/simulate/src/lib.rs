@@ -1,12 +1,12 @@
-//! Deterministic simulation: a cluster in one thread, which a seed repeats byte for byte.
+//! Deterministic simulation of a cluster in one thread. The same seed reproduces a run byte for byte.
 //!
-//! Each node is the product's own: `raft_node::start` with its proposer, openraft, peers, reads and `apply`. Only
-//! what it stands on is simulated: the network and time (turmoil), the disk (`quorate_storage`'s stores in memory,
-//! which forget what was not synced) and wall clocks. Nothing of Raft is defined here; what is, are the invariants
-//! that a look from outside can decide.
+//! Each node runs the production code: `raft_node::start` with its proposer, openraft, peers, reads and `apply`. Only
+//! the environment is simulated: the network and time (turmoil), the disk (the in-memory stores of `quorate_storage`,
+//! which lose unsynced writes in a crash) and wall clocks. This crate implements no part of Raft. It only defines
+//! invariants that can be checked from outside a node.
 //!
-//! Start reading at [`run`], then `node.rs` (a node), `clients` (who uses it), `faults.rs` (who breaks it) and
-//! `invariants` (what must hold after every step).
+//! Start reading at [`run`], then `node.rs` (a node), `clients` (the workloads), `faults.rs` (the faults) and
+//! `invariants` (the checks after every step).
 
 mod clients;
 mod disk;

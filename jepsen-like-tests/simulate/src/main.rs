@@ -1,37 +1,37 @@
-//! `simulate`: runs seeds, says what they came to, and how to repeat one that failed.
+//! The `simulate` command. It runs seeds, prints their results, and shows how to replay a failed one.
 
 use std::process::ExitCode;
 
 use clap::Parser;
 use quorate_simulate::{Counts, Settings, run};
 
-/// Simulates clusters that are crashed, cut apart and changed, one for each seed. The same seed is the same run.
+/// Simulates one cluster per seed under crashes, partitions and membership changes. The same seed gives the same run.
 #[derive(Debug, Parser)]
 #[command(version)]
 struct Args {
-    /// How many seeds.
+    /// The number of seeds to run.
     #[arg(long, default_value_t = 100)]
     seeds: u64,
-    /// The first of them.
+    /// The first seed to run.
     #[arg(long, default_value_t = 1)]
     first_seed: u64,
-    /// Runs this seed alone and prints all that happened.
+    /// Runs only this seed and prints its full trace.
     #[arg(long, value_name = "SEED", conflicts_with_all = ["seeds", "first_seed"])]
     replay: Option<u64>,
-    /// Simulated seconds with faults, for each seed.
+    /// For how many simulated seconds faults are injected, per seed.
     #[arg(long, default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
-    /// Three or five; without it each seed decides.
+    /// The number of nodes: 3 or 5. By default, it is chosen at random from the seed.
     #[arg(long, value_parser = three_or_five)]
     nodes: Option<u64>,
 }
 
-/// With an even number a majority is larger and no more failures are tolerated.
+/// Parses the cluster size. An even size would need a larger majority without tolerating more failures.
 fn three_or_five(text: &str) -> Result<u64, String> {
     match text {
         "3" => Ok(3),
         "5" => Ok(5),
-        _ => Err("3 or 5 nodes".to_owned()),
+        _ => Err("the number of nodes must be 3 or 5".to_owned()),
     }
 }
 

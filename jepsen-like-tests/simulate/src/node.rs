@@ -1,5 +1,4 @@
-//! One simulated node: the product's own node over a simulated network, clock and disk, and the clients that
-//! ask it.
+//! One simulated node: the production code on a simulated network, clock and disk, together with its clients.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -30,19 +29,19 @@ use crate::wall::WallClock;
 pub(crate) type Core = Arc<NodeCore<MemoryState>>;
 
 const PEER_PORT: u16 = 7200;
-/// What a simulated disk has free. No simulation comes near it.
+/// The free space that a simulated disk reports. No simulation comes close to using it.
 const FREE_BYTES: u64 = 1 << 40;
-/// Small enough that a simulation purges its log by itself now and then.
+/// Small enough that nodes occasionally purge their logs during a simulation.
 const LOG_BYTES_MAX: u64 = 16 << 10;
-/// For an order to be carried out; the driver gives the next one anyhow.
+/// The time-out of an operator request. The simulation continues without waiting for the result.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// As in the product's defaults.
+/// The product's default timers.
 const HEARTBEAT_MS: u64 = 100;
 const ELECTION_MIN_MS: u64 = 500;
 const ELECTION_MAX_MS: u64 = 1000;
 
-/// What an operator asks of a node.
+/// An operator's request to a node.
 #[derive(Debug)]
 pub(crate) enum Order {
     Snapshot,
@@ -51,7 +50,7 @@ pub(crate) enum Order {
     Remove { id: u64 },
 }
 
-/// A node, running or not: what is left of it when it crashes, and how to get at it while it runs.
+/// A node, running or not. Holds the data that survives a crash, and handles to the running process.
 pub(crate) struct Node {
     pub(crate) id: u64,
     seed: u64,
@@ -62,15 +61,15 @@ pub(crate) struct Node {
     pub(crate) speed: Arc<Speed>,
     pub(crate) wall: WallClock,
     identity: Arc<Identity>,
-    /// Counts the starts of the process.
+    /// How many times the process has been started.
     runs: AtomicU64,
-    /// All of them held for a look or a change, never across an await.
+    /// This mutex and those below are held only briefly, never across an await.
     disk: Mutex<Disk>,
-    /// An older copy of the disk, on which the next process starts instead.
+    /// An older copy of the disk. If set, the next process starts on it instead of on `disk`.
     copy: Mutex<Option<Disk>>,
     core: Mutex<Option<Core>>,
     orders: Mutex<Option<mpsc::UnboundedSender<Order>>>,
-    /// Why the process has ended by itself.
+    /// The reason why the process exited on its own, if it did.
     ended: Arc<Mutex<Option<String>>>,
 }
 
@@ -114,35 +113,35 @@ impl Node {
         lock(&self.core).clone()
     }
 
-    /// Counts the starts of its process.
+    /// Returns how many times the process has been started.
     pub(crate) fn run_number(&self) -> u64 {
         self.runs.load(Ordering::Relaxed)
     }
 
     pub(crate) fn order(&self, order: Order) {
         if let Some(orders) = &*lock(&self.orders) {
-            // A node that is going down does nothing more.
+            // A node that is shutting down ignores requests.
             let _ = orders.send(order);
         }
     }
 
-    /// The next process runs on this disk. It has no clients, and the invariants do not see it.
+    /// Makes the next process run on `copy`. That process has no clients, and the invariants do not observe it.
     pub(crate) fn start_next_on(&self, copy: Disk) {
         *lock(&self.copy) = Some(copy);
     }
 
-    /// Why its process has ended by itself; asked once.
+    /// Takes the reason why the process exited on its own, if it did.
     pub(crate) fn take_ended(&self) -> Option<String> {
         lock(&self.ended).take()
     }
 
-    /// Lets go of what belonged to the process that is gone.
+    /// Drops the handles to a process that has crashed or exited.
     pub(crate) fn forget_process(&self) {
         *lock(&self.core) = None;
         *lock(&self.orders) = None;
     }
 
-    /// The process, from its start on.
+    /// Runs the node's process. Called at every start and restart.
     pub(crate) async fn run(self: Arc<Self>) -> turmoil::Result {
         let run = self.runs.fetch_add(1, Ordering::Relaxed);
         let mut dice = ChaCha8Rng::seed_from_u64(self.seed ^ (self.id << 32) ^ (run << 40));
@@ -173,7 +172,7 @@ impl Node {
         while let Some(order) = given.recv().await {
             tokio::spawn(carry_out(core.clone(), order));
         }
-        // The driver holds the other end for as long as the node runs.
+        // Not reached while the node runs, because `self.orders` holds the sender. So `dir` stays open.
         let _dir = dir;
         Ok(())
     }
@@ -228,11 +227,11 @@ impl Node {
             join: Vec::new(),
             log_bytes_max: LOG_BYTES_MAX,
             log_age_max_s: 3600,
-            // Short, so that it is trimmed while leaders fail.
+            // Short, so that the journal is trimmed while leaders fail.
             journal_age_max_s: 8,
             journal_changes_max: 1 << 20,
             disk_free_min: 1,
-            // Its state is in memory.
+            // Unused, because the state is in memory.
             block_cache_bytes: 8 << 20,
             verify_interval_s: 0,
             user_rate_limit: 0,
@@ -252,7 +251,8 @@ impl Node {
     }
 }
 
-/// Of every fifth seed the nodes are so far apart, always and exactly, and know it. Of the others they are near: 0.
+/// Returns the round-trip time between nodes, or 0 for a local network. Every fifth seed simulates distant nodes, with
+/// a constant latency and timers configured to match.
 pub(crate) fn round_trip_ms(seed: u64) -> u64 {
     if seed.is_multiple_of(5) { 60 } else { 0 }
 }
@@ -291,7 +291,7 @@ async fn carry_out(core: Core, order: Order) {
         Order::Remove { id } => core.remove_node(id, deadline).await,
     };
     if let Err(error) = done {
-        tracing::debug!(%error, "an order was not carried out");
+        tracing::debug!(%error, "an operator request failed");
     }
 }
 

@@ -1,4 +1,4 @@
-//! What came of a simulation.
+//! The result of a simulation.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,14 +7,14 @@ use std::time::Duration;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Counts {
     pub simulated: Duration,
-    /// Leaders that were elected.
+    /// The number of leaders elected.
     pub elections: u64,
-    /// Of them, those that began because the process of the leader before was taken for dead.
+    /// The number of those elections that began because the previous leader's process was found to be dead.
     pub failovers: u64,
     pub snapshots_installed: u64,
-    /// Operations that were answered.
+    /// The number of operations that got a response.
     pub operations: u64,
-    /// By kind.
+    /// The number of faults of each kind.
     pub faults: BTreeMap<&'static str, u64>,
 }
 
@@ -57,8 +57,8 @@ impl fmt::Display for Counts {
 pub struct Outcome {
     pub seed: u64,
     pub counts: Counts,
-    /// What was not allowed: the checker or invariant that found it, and what it found.
+    /// The first violation: the name of the checker or invariant that found it, and a description.
     pub violation: Option<(String, String)>,
-    /// All that was seen, as text: the same for the same seed.
+    /// A text log of the whole run. The same seed produces the same trace.
     pub trace: String,
 }

@@ -1,4 +1,4 @@
-//! Connections between simulated hosts, for the node's own code for peers.
+//! The peer transport of simulated nodes, over turmoil's simulated TCP.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,10 +15,11 @@ use turmoil::net::{TcpListener, TcpStream};
 
 use crate::node::lock;
 
-/// The open connections of a simulation, each by its number.
+/// The open connections of a simulation, each identified by a number.
 ///
-/// The simulated network never sends again what it has lost, so such a connection would be silent for ever. The
-/// product's sockets end instead, when nothing is confirmed for [`USER_TIMEOUT`]; the simulation does that here.
+/// The simulated network never retransmits, so a connection that has lost data would hang forever. The product's
+/// sockets fail instead when sent data stays unacknowledged for [`USER_TIMEOUT`]. This type lets the simulation do the
+/// same.
 ///
 /// [`USER_TIMEOUT`]: raft_node::peers::transport::USER_TIMEOUT
 #[derive(Debug, Clone, Default)]
@@ -55,7 +56,7 @@ impl Connections {
         }))
     }
 
-    /// The numbers of those between the two addresses, from either side.
+    /// Returns the numbers of the connections between two addresses, in either direction.
     pub(crate) fn between(&self, a: IpAddr, b: IpAddr) -> Vec<u64> {
         let numbered = lock(&self.0);
         let joins = |open: &Open| open.ends == (a, b) || open.ends == (b, a);
@@ -63,9 +64,9 @@ impl Connections {
         found.map(|(number, _)| *number).collect()
     }
 
-    /// Ends a connection with an error, if it is still open.
+    /// Fails a connection with a time-out error, if it is still open.
     pub(crate) fn time_out(&self, number: u64) {
-        // Cancelling wakes tasks, but runs none.
+        // Cancelling wakes tasks but does not run them, so it is safe while holding the lock.
         if let Some(open) = lock(&self.0).open.get(&number) {
             open.timed_out.cancel();
         }
@@ -86,7 +87,7 @@ impl Drop for Connection {
     }
 }
 
-/// An error if the connection has timed out; wakes the task when it does.
+/// Returns an error if the connection has timed out. Otherwise arranges for the task to be woken when it does.
 fn check(timed_out: &mut Pin<Box<WaitForCancellationFutureOwned>>, cx: &mut Context<'_>) -> io::Result<()> {
     match timed_out.as_mut().poll(cx) {
         Poll::Ready(()) => Err(io::ErrorKind::TimedOut.into()),

@@ -1,4 +1,4 @@
-//! Wall clocks of simulated nodes: each is off by something, and jumps.
+//! The wall clocks of simulated nodes. Each has a random offset and can jump.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// 2026-01-01, when every simulation begins.
+/// 2026-01-01, the time at which every simulation begins.
 const BEGIN_MS: i64 = 1_767_225_600_000;
-/// Off by at most this much in the beginning: what a machine may be off by whose time nobody has set.
+/// The range of a clock's initial offset, realistic for a machine without time synchronization.
 const OFF_MS: std::ops::Range<i64> = -600_000..600_000;
 
 #[derive(Debug, Clone)]
@@ -17,7 +17,7 @@ pub(crate) struct WallClock {
 }
 
 impl WallClock {
-    /// That of a node. Its dice are its own, so that no other is thrown differently for it.
+    /// Creates a node's clock. It uses its own random number generator, so that it does not shift other random choices.
     pub(crate) fn of(node: u64, seed: u64) -> Self {
         let mut dice = ChaCha8Rng::seed_from_u64(seed.rotate_left(32) ^ node);
         Self {

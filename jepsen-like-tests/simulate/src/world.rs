@@ -1,4 +1,4 @@
-//! A simulated cluster from its first start to its judgement.
+//! Drives a simulated cluster: starts it, injects faults, heals it and checks the result.
 
 mod rollback;
 
@@ -30,28 +30,28 @@ use crate::outcome::{Counts, Outcome};
 use crate::transport::Connections;
 
 const TICK: Duration = Duration::from_millis(1);
-/// Before the first fault.
+/// The time before the first fault.
 const BEGIN: Duration = Duration::from_secs(2);
-/// From the end of the faults until all nodes must be the same again: elections and snapshots included.
+/// The time limit for each stage of recovery after the last fault, including elections and snapshots.
 const CONVERGE_WITHIN: Duration = Duration::from_secs(60);
-/// How long a cluster is watched in which nothing happens.
+/// How long an idle cluster is watched for needless elections.
 const REST: Duration = Duration::from_secs(4);
-/// Writes that must be answered when all is healed.
+/// The number of writes that must commit after all faults are healed.
 const WRITES_AFTER: u64 = 20;
-/// An operator who has heard of no success asks again.
+/// The interval at which the simulated operator repeats a membership change that has not taken effect.
 const ASK_AGAIN_AFTER: Duration = Duration::from_secs(2);
 /// Long enough for any simulation.
 const DURATION_MAX: Duration = Duration::from_secs(1 << 20);
 
 #[derive(Debug, Clone, Copy)]
 pub struct Settings {
-    /// Simulated time with faults.
+    /// For how many simulated seconds faults are injected.
     pub seconds: u64,
-    /// Three or five; none: as the seed says.
+    /// The number of nodes: three or five. If `None`, it is chosen at random from the seed.
     pub nodes: Option<u64>,
 }
 
-/// Simulates the cluster of this seed.
+/// Runs the simulation for one seed.
 pub fn run(seed: u64, settings: Settings) -> Outcome {
     seed_this_thread(seed);
     align_task_ids();
@@ -76,9 +76,11 @@ pub fn run(seed: u64, settings: Settings) -> Outcome {
     }
 }
 
-/// tokio numbers the tasks of a process, and when a runtime is dropped its tasks are, in an order that depends on
-/// the last bits of their numbers; whoever is dropped first says its last words first. So that a seed is the same
-/// run wherever in a process it comes, its tasks begin at a round number.
+/// Spawns empty tasks until tokio's next task id is at a fixed alignment.
+///
+/// Task ids are global to the process. A runtime drops its tasks in an order that depends on the low bits of their ids,
+/// and that order determines which connections close first. With aligned ids, a seed gives the same run no matter what
+/// ran earlier in the process.
 fn align_task_ids() {
     const ALIGNED_TO: u64 = 1 << 10;
     let runtime = tokio::runtime::Builder::new_current_thread().build();
@@ -97,10 +99,10 @@ fn text_of(panic: &(dyn std::any::Any + Send)) -> String {
         .to_owned()
 }
 
-/// Which checker found it, and what.
+/// The name of the checker that found a violation, and a description.
 type Violation = (String, String);
 
-/// What ends at a time.
+/// A scheduled action, usually the end of a fault.
 enum Due {
     Restart(u64),
     Mend {
@@ -113,7 +115,7 @@ enum Due {
         node: u64,
         copy: Disk,
     },
-    /// Unless it was made slower anew: with the number of the fault.
+    /// Restores the disk's speed, unless a fault later than number `fault` has slowed it again.
     HealDisk {
         node: u64,
         fault: u64,
@@ -121,7 +123,7 @@ enum Due {
     HealNetwork {
         fault: u64,
     },
-    /// Connections that may have lost something.
+    /// Times out connections that may have lost data.
     TimeOut {
         connections: Vec<u64>,
     },
@@ -132,32 +134,33 @@ struct World {
     settings: Settings,
     dice: ChaCha8Rng,
     sim: Sim<'static>,
-    /// When the step under way has begun, for the history.
+    /// The start time of the current step, used as the history's clock.
     time_ns: Arc<AtomicU64>,
     dir: TempDir,
     stage: Arc<Stage>,
     connections: Connections,
     nodes: BTreeMap<u64, Arc<Node>>,
     running: BTreeSet<u64>,
-    /// Crashed and never to be started again, or removed.
+    /// Nodes that are lost permanently or were removed from the cluster.
     gone: BTreeSet<u64>,
-    /// A node that is to be added, and whose place it takes.
+    /// The node that is being added, and the node that it replaces, if any.
     wanted: Option<(u64, Option<u64>)>,
-    /// A node that runs on an older copy of its disk, and when it must have ended. No fault begins meanwhile.
+    /// The node that runs on an older copy of its disk, and its deadline for exiting. No new fault starts meanwhile.
     on_copy: Option<(u64, Duration)>,
     broken: BTreeMap<(u64, u64), Cut>,
     due: BTreeMap<(Duration, u64), Due>,
-    /// The last fault of each kind, by its number, so that an earlier one does not end it.
+    /// The number of the latest slow-disk fault on each node, and of the latest slow-network fault. They keep the end
+    /// of an earlier fault from ending a later one.
     slow_disks: BTreeMap<u64, u64>,
     slow_network: u64,
     watch: Watch,
-    /// Everybody who has led, by term.
+    /// All leaders so far, as (term, node id).
     leaders: BTreeSet<(u64, u64)>,
-    /// Of them, those who led after the last step.
+    /// The entries of `leaders` that were still leading after the last step.
     leading: BTreeSet<(u64, u64)>,
     installed: BTreeMap<u64, Option<quorate_storage::log::LogId>>,
     counts: Counts,
-    /// Numbers what is due, and the faults.
+    /// A counter that numbers scheduled actions and faults.
     number: u64,
     trace: String,
 }
@@ -177,8 +180,8 @@ impl World {
             .min_message_latency(latency(seed).0)
             .max_message_latency(latency(seed).1)
             .tcp_capacity(1 << 16);
-        // The nodes of a step run one after the other, each through the whole of it: within a step there is no
-        // before and after.
+        // Within a step, nodes run one after another, each for the whole step. Their events have no meaningful order,
+        // so they all get the same timestamp.
         let time_ns = Arc::new(AtomicU64::new(0));
         let clock = {
             let time_ns = time_ns.clone();
@@ -256,7 +259,7 @@ impl World {
         self.counts.operations = self.stage.answered();
     }
 
-    /// Where each node stands, for who looks for a cause.
+    /// Appends each node's state to the trace, to help with debugging.
     fn describe_nodes(&mut self) {
         for node in self.nodes.values() {
             let log = node.disk().log.state();
@@ -327,7 +330,7 @@ impl World {
         }
     }
 
-    /// A node that was removed ends. Nothing else that a simulation does to a node is a reason to end.
+    /// Cleans up nodes that exited because they were removed. An exit for any other reason is a violation.
     fn bury_the_ended(&mut self) -> Result<(), Violation> {
         for node in self.nodes.values() {
             let Some(reason) = node.take_ended() else { continue };
@@ -346,18 +349,18 @@ impl World {
         Ok(())
     }
 
-    /// Who leads now, by its own account, in the greatest term if there are several.
+    /// Returns the node that claims to be leader. If several do, returns the one with the highest term.
     fn leader(&self) -> Option<u64> {
         let leads = |(term, id): &&(u64, u64)| self.leading.contains(&(*term, *id));
         self.leaders.iter().rev().find(leads).map(|(_, id)| *id)
     }
 
-    /// Breaks something, perhaps; answers how long to wait before the next.
+    /// Injects a random fault, if the chosen one is possible. Returns the pause until the next fault.
     fn break_something(&mut self) -> Duration {
         let members = self.members();
         let situation = Situation {
             running: self.running.intersection(&members).copied().collect(),
-            // An operator changes one thing at a time, and nothing while a node is down.
+            // An operator makes one membership change at a time, and none while a node is down.
             may_change: self.wanted.is_none() && members.is_subset(&self.running),
             members: members.difference(&self.gone).copied().collect(),
             broken: self.broken.clone(),
@@ -372,7 +375,7 @@ impl World {
         pause
     }
 
-    /// Members, as the log of the leader has them, or that of somebody if nobody leads.
+    /// Returns the members according to the leader, or according to any running node if there is no leader.
     fn members(&self) -> BTreeSet<u64> {
         let of = |node: &Arc<Node>| {
             let core = node.core()?;
@@ -387,7 +390,7 @@ impl World {
             Fault::Crash { nodes } => nodes.iter().for_each(|id| self.crash(*id, Some(lasts))),
             Fault::PowerLoss { nodes } => {
                 for id in nodes {
-                    // Nobody hears the last words of its connections.
+                    // Cut the links during the crash, so that peers do not see the connections close.
                     let others: Vec<u64> = self
                         .nodes
                         .keys()
@@ -441,7 +444,7 @@ impl World {
         }
     }
 
-    /// Starts a new node and wants it in the cluster.
+    /// Starts a new node and asks the leader to add it.
     fn add_node(&mut self, replaces: Option<u64>) {
         let id = self.nodes.last_key_value().map_or(1, |(id, _)| id + 1);
         let mut listed: Vec<u64> = self.members().into_iter().collect();
@@ -451,7 +454,7 @@ impl World {
         self.ask_for_wanted();
     }
 
-    /// Asks the leader again and again for what is wanted of the membership, as an operator does.
+    /// Asks the leader for the pending membership change, and schedules retries until it has taken effect.
     fn ask_for_wanted(&mut self) {
         let Some((id, replaces)) = self.wanted else { return };
         if let Some(leader) = self.leader() {
@@ -540,7 +543,7 @@ impl World {
         }
     }
 
-    /// Whether the link between two different nodes is not broken.
+    /// Returns whether `a` and `b` are different nodes with a working link.
     fn is_whole(&self, a: u64, b: u64) -> bool {
         a != b && !self.broken.contains_key(&link(a, b))
     }
@@ -552,28 +555,28 @@ impl World {
         }
     }
 
-    /// Steps until all members have applied the same and nobody waits, then stops the clients and does it again.
+    /// Runs until the cluster commits writes again. Then stops the clients and runs until all voters have caught up.
     fn converge(&mut self) -> Result<(), Violation> {
         self.until("no node runs on an older copy", |world| world.on_copy.is_none())?;
-        self.until("somebody leads", |world| world.leader().is_some())?;
+        self.until("a leader is elected", |world| world.leader().is_some())?;
         let before = self.stage.writes();
         self.until("writes are answered", |world| {
             world.stage.writes() >= before + WRITES_AFTER
         })?;
         self.stage.stop();
-        self.until("the wanted change of the membership is made", |world| {
+        self.until("the pending membership change is complete", |world| {
             world.wanted.is_none()
         })?;
-        self.until("all members have applied the same", Self::are_level)?;
+        self.until("all voters have applied the same entries", Self::are_level)?;
         if round_trip_ms(self.seed) > 0 {
             self.rest()?;
-            // The leader has ticked its clock meanwhile.
-            self.until("all members have applied the same again", Self::are_level)?;
+            // The leader has appended tick commands in the meantime.
+            self.until("all voters have caught up again", Self::are_level)?;
         }
         Ok(())
     }
 
-    /// While nothing happens, nobody has a reason to elect another leader.
+    /// Checks that an idle cluster does not elect a new leader.
     fn rest(&mut self) -> Result<(), Violation> {
         let (leaders, end) = (self.leaders.clone(), self.sim.elapsed() + REST);
         while self.sim.elapsed() < end {
@@ -589,7 +592,7 @@ impl World {
         let end = self.sim.elapsed() + CONVERGE_WITHIN;
         while !reached(self) {
             if self.sim.elapsed() >= end {
-                return Err(("convergence".to_owned(), format!("in vain was waited until {what}")));
+                return Err(("convergence".to_owned(), format!("timed out waiting until {what}")));
             }
             self.step()?;
         }
@@ -648,7 +651,7 @@ impl World {
         events
     }
 
-    /// Writes down all rooms as the node's state has them.
+    /// Records the final contents of all rooms on this node in the history.
     fn drain(&self, node: u64, state: &MemoryState) {
         let rooms = ROOMS.map(|room| (DRAIN, room));
         for (f, room) in rooms.into_iter().chain([(streams::DRAIN, STREAM_ROOM)]) {
@@ -665,7 +668,7 @@ impl World {
     }
 }
 
-/// `name: what`.
+/// Splits a message of the form `name: description` into a violation.
 fn split(what: String) -> Violation {
     match what.split_once(": ") {
         Some((name, what)) => (name.to_owned(), what.to_owned()),
@@ -673,7 +676,7 @@ fn split(what: String) -> Violation {
     }
 }
 
-/// The shortest and the longest way of a message while nothing is wrong.
+/// Returns the minimum and maximum one-way latency of a healthy network.
 fn latency(seed: u64) -> (Duration, Duration) {
     match round_trip_ms(seed) {
         0 => (TICK, Duration::from_millis(LATENCY_MS_MAX)),

@@ -1,5 +1,5 @@
-//! Each planted bug is found, by the checker that is there for it, within a stated number of seeds. Built with the
-//! feature `testing` only; see `quorate_state_machine::planted` for what the bugs are.
+//! Checks that each deliberately planted bug is found by the expected checker within a given number of seeds. Needs the
+//! feature `testing`. The bugs are described in `quorate_state_machine::planted`.
 
 use quorate_simulate::{Settings, run};
 use quorate_state_machine::planted::{Bug, plant};
@@ -9,9 +9,9 @@ const SETTINGS: Settings = Settings {
     nodes: None,
 };
 
-/// Simulates seeds until one finds the bug. One of `checkers` must be the first that does.
+/// Runs seeds until one reports a violation, and asserts that it comes from one of `checkers`.
 fn is_found(bug: Bug, seeds_max: u64, checkers: &[&str]) {
-    // One of a process: nextest gives each test a process of its own.
+    // A planted bug affects the whole process. This is safe because nextest runs each test in its own process.
     plant(bug);
     for seed in 1..=seeds_max {
         if let Some((checker, what)) = run(seed, SETTINGS).violation {

@@ -1,4 +1,4 @@
-//! The simulation itself: it finds nothing, it repeats itself, and it runs the product's own code.
+//! Tests of the simulation itself: it finds no violation, it is deterministic, and it runs the production code.
 
 use std::path::Path;
 use std::process::Command;
@@ -27,7 +27,7 @@ fn the_first_seeds_find_nothing() {
     println!("{sum}");
     assert!(
         sum.operations > 200 * seeds && sum.elections > 2 * seeds && sum.failovers > 0,
-        "too little happened to mean anything"
+        "too few operations, elections or failovers for a meaningful test"
     );
 }
 
@@ -38,10 +38,10 @@ fn the_same_seed_is_the_same_run_byte_for_byte() {
     let traces: Vec<String> = (7..=last_seed).map(trace).collect();
     assert!(
         traces[0].len() as u64 > 10_000 * seconds,
-        "a trace of {} bytes shows too little",
+        "a trace of {} bytes is too short for a meaningful test",
         traces[0].len()
     );
-    assert!(traces[0] != traces[1], "another seed is another run");
+    assert!(traces[0] != traces[1], "different seeds must give different runs");
     for (seed, first) in (7..).zip(&traces) {
         assert!(*first == trace(seed), "the second run of seed {seed} differs");
     }
@@ -54,7 +54,7 @@ fn the_same_seed_is_the_same_run_byte_for_byte() {
     assert!(printed.starts_with(&traces[0]), "another process's run differs");
 }
 
-/// A simulation of something that was written for the simulation proves nothing about the product.
+/// The simulation must not reimplement Raft or the state machine, or it would prove nothing about the product.
 #[test]
 fn nothing_of_raft_or_of_the_rules_is_defined_here() {
     let forbidden = [
@@ -83,5 +83,5 @@ fn nothing_of_raft_or_of_the_rules_is_defined_here() {
             assert!(!text.contains(word), "{} has `{word}`", path.display());
         }
     }
-    assert!(looked_at > 10, "{looked_at} files are not all");
+    assert!(looked_at > 10, "only {looked_at} source files were found");
 }

@@ -1,9 +1,10 @@
-//! The file checker: is every acknowledged upload whole wherever it is read, and in the end on a majority of the disks?
+//! The file checker. It verifies that every read of an acknowledged upload returns the uploaded bytes, and that the
+//! file is on a majority of the disks at the end.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
-//! | `file.upload` | a name that is used once | `value`: the SHA-256 of the bytes | |
-//! | `file.read` | that of an acknowledged upload | | `ok`: `value`: the SHA-256 of what came, or the refusal |
+//! | `file.upload` | a unique name | `value`: the SHA-256 of the bytes | |
+//! | `file.read` | the name of an acknowledged upload | | `ok`: `value`: the SHA-256 of the received bytes, or the refusal |
 //! | `file.drain` | the node | | `ok`: `value`: [`Drained`] |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +21,7 @@ pub const UPLOAD: &str = "file.upload";
 pub const READ: &str = "file.read";
 pub const DRAIN: &str = "file.drain";
 
-/// The uploads that one node has whole in the end.
+/// The uploads that one node stores and serves intact at the end of the run.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Drained {
     pub stored: BTreeSet<String>,
@@ -36,7 +37,7 @@ impl Checker for Files {
     }
 
     fn about(&self) -> &'static str {
-        "every acknowledged upload is read whole, lies on a majority in the end, and is served by each node"
+        "every acknowledged upload is read back intact, ends up on a majority of the disks, and is served by every node"
     }
 
     fn needs(&self) -> &'static [&'static str] {

@@ -1,8 +1,8 @@
-//! Decides whether a history was allowed. Checkers are pure functions over the history alone, and
-//! their models are written apart from the product.
+//! Checkers, which decide whether a history is valid. They are pure functions of the history, and their models share no
+//! code with the product.
 //!
-//! A [`Checker`] looks at the events it knows (by `f`) and passes over all others, so that one history
-//! holds all workloads and every checker can be run over any history.
+//! A [`Checker`] selects its events by operation name (`f`) and ignores all others. So one history can hold all
+//! workloads, and every checker can run on any history. A *drain* is a read of the final state at the end of a run.
 
 pub mod bank;
 pub mod consumers;
@@ -29,23 +29,23 @@ use serde::Serialize;
 
 use crate::history::Event;
 
-/// Violations that are told one by one; beyond it they are counted.
+/// The maximum number of violations that are listed. Further ones are only counted.
 pub const VIOLATIONS_TOLD_MAX: usize = 100;
 
-/// What a checker made of a history.
+/// The result of running a checker on a history.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Judgement {
-    /// How much there was to judge, by what: "acknowledged sends", "reads", … A checker that had
-    /// nothing to judge says so by zeros.
+    /// The number of checked items by kind, such as "acknowledged sends" or "reads". Zeros show that there was nothing
+    /// to check.
     pub counts: BTreeMap<&'static str, u64>,
-    /// Empty: none was found. At most [`VIOLATIONS_TOLD_MAX`], each a sentence that names the events.
+    /// Descriptions of the first [`VIOLATIONS_TOLD_MAX`] violations, each naming the events involved.
     pub violations: Vec<String>,
-    /// How many there were in all.
+    /// The total number of violations, including those not listed.
     pub violations_total: u64,
 }
 
 impl Judgement {
-    /// Notes a violation, which is told if there are not too many already.
+    /// Counts a violation, and lists it unless the list is full.
     pub fn violation(&mut self, what: impl fmt::Display) {
         self.violations_total += 1;
         if self.violations.len() < VIOLATIONS_TOLD_MAX {
@@ -55,33 +55,34 @@ impl Judgement {
 }
 
 pub trait Checker: Send + Sync {
-    /// As it is named on the command line and in reports, for example `rooms`.
+    /// Returns the name used on the command line and in reports, for example `rooms`.
     fn name(&self) -> &'static str;
 
-    /// One line: what it decides.
+    /// Returns a one-line description of what the checker verifies.
     fn about(&self) -> &'static str;
 
-    /// The counts of its judgement of which none may be zero in a run that was to exercise it. None named: any will do.
+    /// Returns the counts that must be nonzero in a run meant to exercise this checker. If the list is empty, any
+    /// nonzero count is enough.
     fn needs(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// An error means that the history cannot be judged: such a run is inconclusive, never passed.
+    /// Checks the history. Fails if it cannot be checked, in which case the run is inconclusive and does not pass.
     fn check(&self, events: &[Event]) -> Result<Judgement>;
 }
 
-/// What one checker said of a history, with its name.
+/// One checker's result, together with its name and description.
 #[derive(Debug, Clone, Serialize)]
 pub struct Verdict {
     pub checker: &'static str,
     pub about: &'static str,
-    /// As [`Checker::needs`] says.
+    /// The result of [`Checker::needs`].
     #[serde(skip)]
     pub needs: &'static [&'static str],
     #[serde(flatten)]
     pub judgement: Judgement,
     pub took_ms: u64,
-    /// Why the history cannot be judged.
+    /// The reason why the history could not be checked, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
@@ -103,12 +104,12 @@ impl Verdict {
         }
     }
 
-    /// How much there was to judge, all counts together.
+    /// Returns the sum of all counts.
     pub fn judged(&self) -> u64 {
         self.judgement.counts.values().sum()
     }
 
-    /// What there had to be to judge, and how much of it there was.
+    /// Returns the name and value of each count that must be nonzero.
     pub fn needed(&self) -> Vec<(&'static str, u64)> {
         if self.needs.is_empty() {
             return vec![("things", self.judged())];
@@ -145,7 +146,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// What each of the checkers says of the history. They work side by side, since some take much longer than others.
+/// Runs the checkers on the history, in parallel because some take much longer than others.
 pub fn verdicts(checkers: &[Box<dyn Checker>], events: &[Event]) -> Vec<Verdict> {
     std::thread::scope(|scope| {
         let judging: Vec<_> = checkers
@@ -159,7 +160,7 @@ pub fn verdicts(checkers: &[Box<dyn Checker>], events: &[Event]) -> Vec<Verdict>
     })
 }
 
-/// All checkers, for a history of any workload.
+/// Returns all checkers.
 pub fn all() -> Vec<Box<dyn Checker>> {
     vec![
         Box::new(room::Rooms),
@@ -186,7 +187,7 @@ mod tests {
             let verdict = Verdict::of(checker.as_ref(), &[]);
             assert!(!checker.needs().is_empty(), "{}", checker.name());
             assert!(verdict.needed().iter().all(|(_, count)| *count == 0), "{verdict}");
-            // Some have no counts of a history without any of theirs.
+            // Some checkers return no counts if the history has none of their operations.
             let counts = verdict.judgement.counts;
             let unknown = checker.needs().iter().find(|what| !counts.contains_key(**what));
             assert!(
@@ -201,7 +202,7 @@ mod tests {
     fn no_checker_stands_twice() {
         let names: Vec<&str> = all().iter().map(|checker| checker.name()).collect();
         for (at, name) in names.iter().enumerate() {
-            assert!(!names[..at].contains(name), "{name} stands twice");
+            assert!(!names[..at].contains(name), "{name} is listed twice");
         }
     }
 }

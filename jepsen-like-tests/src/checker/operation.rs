@@ -1,5 +1,5 @@
-//! Pairs the beginnings and ends of a history into operations, and says what is wrong with a
-//! history that cannot be paired: such a run is inconclusive, never passed.
+//! Pairs the start and end events of a history into operations, and groups them by room. A history that cannot be
+//! paired is an error, which makes the run inconclusive.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -8,23 +8,23 @@ use serde_json::Value;
 
 use crate::history::{BATCH, DRAIN, Event, Kind, Process, READ, SEND};
 
-/// Seqs and texts, as a page or a whole room shows them.
+/// The seqs and texts of a page of messages, or of a whole room.
 pub type Page<'a> = Vec<(u64, &'a str)>;
 
-/// What a client asked, from before the request to after the answer.
+/// One client operation: the events recorded before the request and after the response.
 #[derive(Debug, Clone, Copy)]
 pub struct Operation<'a> {
     pub begun: &'a Event,
-    /// None: never answered. It may have happened.
+    /// `None` if no end was recorded. The operation may still have taken effect.
     pub end: Option<&'a Event>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     Done,
-    /// It certainly did not happen.
+    /// The operation certainly had no effect.
     Refused,
-    /// It may have happened, then or later.
+    /// The operation may have taken effect, or may do so later.
     Unknown,
 }
 
@@ -33,13 +33,13 @@ impl Operation<'_> {
         match self.end.map(|end| end.kind) {
             Some(Kind::Ok) => Outcome::Done,
             Some(Kind::Fail) => Outcome::Refused,
-            // An end is never a beginning: `operations` pairs them.
+            // `Invoke` cannot occur here, because `operations` never stores it as an end.
             Some(Kind::Info | Kind::Invoke) | None => Outcome::Unknown,
         }
     }
 }
 
-/// The operations of all clients, of whatever workload, in the order of their beginnings.
+/// Returns the client operations of all workloads, ordered by start.
 pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
     let mut all: Vec<Operation> = Vec::with_capacity(events.len() / 2);
     let mut open: HashMap<Process, usize> = HashMap::new();
@@ -59,11 +59,11 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
             (process, _) => {
                 let place = open
                     .remove(&process)
-                    .with_context(|| format!("event {} ends nothing", event.index))?;
+                    .with_context(|| format!("event {} ends an operation that never began", event.index))?;
                 let operation = &mut all[place];
                 ensure!(
                     operation.begun.f == event.f && operation.begun.key == event.key,
-                    "event {} ends another operation",
+                    "event {} does not match its process's open operation",
                     event.index
                 );
                 operation.end = Some(event);
@@ -73,40 +73,40 @@ pub fn operations(events: &[Event]) -> Result<Vec<Operation<'_>>> {
     Ok(all)
 }
 
-/// One message sent, alone or in a batch.
+/// The send of one message, alone or as part of a batch.
 #[derive(Debug, Clone)]
 pub struct Send<'a> {
-    /// Index of the invoking event: names the operation in a report.
+    /// The index of the start event, which identifies the operation in reports.
     pub index: u64,
     pub text: &'a str,
     pub outcome: Outcome,
     pub invoke_ns: u64,
-    /// The time of the answer, where there was one.
+    /// The time of the acknowledgement, if there was one.
     pub complete_ns: Option<u64>,
-    /// Where it was put, as the answer said.
+    /// The seq that the acknowledgement reported.
     pub seq: Option<u64>,
 }
 
-/// Messages of one request, which are applied together or not at all.
+/// The messages of one request, which are applied atomically.
 #[derive(Debug, Clone)]
 pub struct Batch {
     pub index: u64,
-    /// Its messages are those at these places of [`Room::sends`].
+    /// The indexes of the batch's messages in [`Room::sends`].
     pub places: std::ops::Range<usize>,
 }
 
-/// One linearizable read that was answered.
+/// One successful linearizable read.
 #[derive(Debug, Clone)]
 pub struct Read<'a> {
     pub index: u64,
     pub invoke_ns: u64,
     pub complete_ns: u64,
     pub page: Page<'a>,
-    /// The room's last seq as the answer shows it; 0 for an empty room.
+    /// The room's last seq according to the response, or 0 for an empty room.
     pub last_seq: u64,
 }
 
-/// A whole room as one node has it in the end.
+/// The final contents of a room on one node.
 #[derive(Debug, Clone)]
 pub struct Drain<'a> {
     pub node: u64,
@@ -116,14 +116,14 @@ pub struct Drain<'a> {
 #[derive(Debug, Clone)]
 pub enum Has<'a> {
     Page(Page<'a>),
-    /// The same as that node, whose page is in the history.
+    /// The same contents as on another node, whose page is in the history.
     SameAs {
         node: u64,
         hash: &'a str,
     },
 }
 
-/// Everything that happened to one room.
+/// All operations on one room.
 #[derive(Debug, Clone, Default)]
 pub struct Room<'a> {
     pub sends: Vec<Send<'a>>,
@@ -132,8 +132,8 @@ pub struct Room<'a> {
     pub drains: Vec<Drain<'a>>,
 }
 
-/// The operations of each room, in the order of their beginnings. Other operations are passed over, and so are
-/// reads of what is no room.
+/// Groups the room operations by room, ordered by start. Ignores other operations, and reads of keys that are not
+/// rooms.
 pub fn by_room(events: &[Event]) -> Result<BTreeMap<&str, Room<'_>>> {
     let all = operations(events)?;
     let is_room = |operation: &&Operation| matches!(operation.begun.f.as_str(), SEND | BATCH | DRAIN);
@@ -190,10 +190,10 @@ fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
                     seqs.iter().map(Value::as_u64).collect()
                 }
             };
-            ensure!(seqs.len() == texts.len(), "a batch with as many seqs as messages");
+            ensure!(seqs.len() == texts.len(), "a batch must have one seq per message");
             let first = room.sends.len();
             for (text, seq) in texts.iter().zip(seqs) {
-                let text = text.as_str().context("a text of a batch")?;
+                let text = text.as_str().context("a text in a batch is not a string")?;
                 ensure!(
                     answered.is_none() || seq.is_some(),
                     "an acknowledged message without its seq"
@@ -223,7 +223,7 @@ fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
                     node: same
                         .get("same_as")
                         .and_then(Value::as_u64)
-                        .context("the same as whom?")?,
+                        .context("a drain without a node id in same_as")?,
                     hash: same
                         .get("hash")
                         .and_then(Value::as_str)
@@ -232,7 +232,7 @@ fn add<'a>(room: &mut Room<'a>, operation: &Operation<'a>) -> Result<()> {
             };
             room.drains.push(Drain { node, has });
         }
-        // A read that failed says nothing.
+        // A failed read reveals nothing.
         _ => {}
     }
     Ok(())
@@ -244,7 +244,7 @@ fn page(end: &Event) -> Result<Page<'_>> {
 
     entries
         .iter()
-        .map(|shown| unpack(shown).context("an entry of a page is its seq and its text"))
+        .map(|shown| unpack(shown).context("a page entry must be [seq, text]"))
         .collect()
 }
 
@@ -255,14 +255,14 @@ fn unpack(entry: &Value) -> Option<(u64, &str)> {
     }
 }
 
-/// A hash of a room's seqs and texts (FNV-1a, 64 bits), for people and tools that compare: whether two rooms are
-/// the same is decided by their messages.
+/// Hashes a room's seqs and texts (64-bit FNV-1a), for comparison by people and tools. The harness itself compares
+/// rooms by their messages.
 pub fn hash_of<'a>(page: impl IntoIterator<Item = (u64, &'a str)>) -> String {
     let mut hash: u64 = 0xcbf2_9ce4_8422_2325;
     let mut eat = |byte: u8| hash = (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
     for (seq, text) in page {
         seq.to_le_bytes().into_iter().for_each(&mut eat);
-        // No text holds this byte, so that no two rooms are the same bytes.
+        // 0xff never occurs in UTF-8, so it ends the text unambiguously.
         text.bytes().chain([0xff]).for_each(&mut eat);
     }
     format!("{hash:016x}")

@@ -1,5 +1,5 @@
-//! Beginnings and ends of a history, paired: what the checkers of all other workloads than rooms start from.
-//! What is wrong with a history that cannot be paired is an error: such a run is inconclusive, never passed.
+//! Pairs the start and end events of a history, for all checkers except that of rooms. A history that cannot be paired
+//! is an error, which makes the run inconclusive.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use super::operation::Outcome;
 use crate::history::{Event, Kind, Process};
 
-/// One operation: its beginning, and its end where it has one.
+/// One operation: its start event, and its end event if there is one.
 #[derive(Debug, Clone, Copy)]
 pub struct Pair<'a> {
     pub begun: &'a Event,
@@ -17,7 +17,7 @@ pub struct Pair<'a> {
 }
 
 impl<'a> Pair<'a> {
-    /// Of the beginning: names the operation in a report.
+    /// Returns the index of the start event, which identifies the operation in reports.
     pub fn index(&self) -> u64 {
         self.begun.index
     }
@@ -30,7 +30,7 @@ impl<'a> Pair<'a> {
         self.begun.time_ns
     }
 
-    /// When its end was known, whatever the end was; never for what has none.
+    /// Returns the time of the end event, whatever the outcome, or `u64::MAX` if there is none.
     pub fn complete_ns(&self) -> u64 {
         self.end.map_or(u64::MAX, |end| end.time_ns)
     }
@@ -48,12 +48,12 @@ impl<'a> Pair<'a> {
         key.with_context(|| format!("event {} names no key", self.begun.index))
     }
 
-    /// What the beginning says.
+    /// Deserializes the `value` of the start event.
     pub fn asked<T: DeserializeOwned>(&self) -> Result<T> {
         value(self.begun)
     }
 
-    /// What the end says.
+    /// Deserializes the `value` of the end event.
     pub fn answered<T: DeserializeOwned>(&self) -> Result<T> {
         let end = self
             .end
@@ -61,7 +61,7 @@ impl<'a> Pair<'a> {
         value(end)
     }
 
-    /// The rev of the end.
+    /// Returns the rev of the end event.
     pub fn rev(&self) -> Result<u64> {
         let rev = self.end.and_then(|end| end.rev);
         rev.with_context(|| format!("the end of event {} has no rev", self.begun.index))
@@ -70,10 +70,10 @@ impl<'a> Pair<'a> {
 
 fn value<T: DeserializeOwned>(event: &Event) -> Result<T> {
     let value = event.value.clone().unwrap_or_default();
-    serde_json::from_value(value).with_context(|| format!("the value of event {}", event.index))
+    serde_json::from_value(value).with_context(|| format!("invalid value in event {}", event.index))
 }
 
-/// The operations of the clients whose `f` begins with one of the prefixes, in the order of their beginnings.
+/// Returns the client operations whose `f` starts with one of the prefixes, ordered by start.
 pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>> {
     let mine = |event: &&Event| prefixes.iter().any(|prefix| event.f.starts_with(prefix));
     let mut open: BTreeMap<Process, &Event> = BTreeMap::new();
@@ -81,7 +81,7 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
     let mut ends: Vec<Pair> = Vec::new();
     let mut before = 0;
     for event in events.iter().filter(mine) {
-        ensure!(event.time_ns >= before, "event {}: time steps back", event.index);
+        ensure!(event.time_ns >= before, "event {}: its time is before that of the previous event", event.index);
         before = event.time_ns;
         let process = event.process;
         match (process, event.kind) {
@@ -89,7 +89,7 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
             (_, Kind::Invoke) => {
                 ensure!(
                     !retired.contains(&process),
-                    "event {}: {process:?} is retired",
+                    "event {}: {process:?} was used again after an unknown outcome",
                     event.index
                 );
                 if let Some(other) = open.insert(process, event) {
@@ -102,11 +102,11 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
             }
             (_, kind) => {
                 let begun = open.remove(&process);
-                let begun = begun.with_context(|| format!("event {} ends nothing", event.index))?;
+                let begun = begun.with_context(|| format!("event {} ends an operation that never began", event.index))?;
                 let is_same = begun.f == event.f && begun.key == event.key;
                 ensure!(
                     is_same,
-                    "event {} ends another operation than {}",
+                    "event {} does not match the open operation {}",
                     event.index,
                     begun.index
                 );
@@ -120,7 +120,7 @@ pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>
             }
         }
     }
-    // What was never answered may have happened.
+    // Keep operations without an end event, because they may have taken effect.
     ends.extend(open.into_values().map(|begun| Pair { begun, end: None }));
     ends.sort_by_key(|pair| pair.begun.index);
     Ok(ends)

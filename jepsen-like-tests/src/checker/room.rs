@@ -1,11 +1,10 @@
-//! The room checker: is what was acknowledged and read what one ordered room would have done?
+//! The room checker. It verifies that the sends and reads of each room are linearizable.
 //!
-//! A room exposes its order: every acknowledged send carries its seq, every read shows how far the
-//! room was. So linearizability needs no search. A send stands at its seq, a read that saw seq n as
-//! the last stands at n + ½; in that order each operation must find a moment, not before that of
-//! the operation before it, between its own beginning and end. The earliest such moment is
-//! `max(the moment before, its beginning)`, so one sweep decides, in O(n log n) for the sorting.
-//! A send of unknown outcome that is in the room counts, without an end; one that is not is dropped.
+//! Every acknowledged send returns its seq, and every read returns the room's last seq, so the order is known without a
+//! search. A send is placed at its seq, and a read that saw last seq n is placed at n + ½. In that order, each
+//! operation must take effect between its own start and end, and no earlier than the previous operation. The earliest
+//! such moment is `max(previous moment, own start)`, so a single sweep decides, after an O(n log n) sort. A send of
+//! unknown outcome is included, without an end time, if its message is in the room. Otherwise it is dropped.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -17,7 +16,8 @@ use super::operation::{self, Drain, Has, Outcome, Page, Room, by_room};
 use super::{Checker, Judgement};
 use crate::history::Event;
 
-/// The checker of `append`, `sends` and `batches`, and of any other workload that sends and drains.
+/// The checker for `append`, `sends`, `batches` and any other workload that sends messages and finally reads whole
+/// rooms.
 #[derive(Debug)]
 pub struct Rooms;
 
@@ -27,7 +27,7 @@ impl Checker for Rooms {
     }
 
     fn about(&self) -> &'static str {
-        "each room is one order: nothing lost, twice, made up or moved, batches whole, reads linearizable, nodes equal"
+        "no message is lost, duplicated, invented or moved; batches are atomic, reads linearizable, all nodes equal"
     }
 
     fn needs(&self) -> &'static [&'static str] {
@@ -59,14 +59,14 @@ impl Checker for Rooms {
     }
 }
 
-/// What was not allowed. `index` is that of the event that began the operation.
+/// A violation in a room. `index` is the index of the operation's start event.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Violation {
     /// An acknowledged message is not in the room.
     Lost { index: u64, text: String, seq: u64 },
     /// A message is in the room more than once.
     Duplicated { text: String, seqs: Vec<u64> },
-    /// A message that nobody sent, or whose send was refused.
+    /// A message appears that was never sent, or whose send was refused.
     Phantom { text: String, seq: u64 },
     /// A message was acknowledged or read at one seq and is in the room at another.
     Reordered {
@@ -77,17 +77,17 @@ pub enum Violation {
     },
     /// Two messages were acknowledged at the same seq.
     SeqGivenTwice { seq: u64, indexes: Vec<u64> },
-    /// A read showed a message that is not in the room in the end.
+    /// A read returned a message that is missing from the room at the end.
     Vanished { index: u64, text: String, seq: u64 },
-    /// A page or a room whose seqs do not follow one another.
+    /// The seqs of a page or a room are not consecutive.
     Gap { index: Option<u64>, after: u64, next: u64 },
-    /// Two nodes have different rooms.
+    /// Two nodes have different contents for the room.
     Diverged { nodes: (u64, u64), seq: u64 },
-    /// A batch of which a part is in the room, or whose messages do not follow one another.
+    /// Only part of a batch is in the room, or its messages are not consecutive.
     Torn { index: u64, seqs: Vec<Option<u64>> },
-    /// A read showed the room as it was within a batch.
+    /// A read saw only part of a batch.
     SawPart { index: u64, batch: u64, last_seq: u64 },
-    /// A read did not show what was committed before it began, or an order against real time.
+    /// The order of seqs contradicts real time, for example because a read missed an earlier acknowledged send.
     NotLinearizable { index: u64, before: u64 },
 }
 
@@ -142,25 +142,25 @@ impl fmt::Display for Violation {
             Self::NotLinearizable { index, before } => {
                 write!(
                     f,
-                    "not linearizable: event {index} ended before event {before} began, yet stands after it"
+                    "not linearizable: event {index} ended before event {before} began, but must follow it"
                 )
             }
         }
     }
 }
 
-/// The checker's answer for one room. The counts say how much it had to go by.
+/// The result for one room: its violations, and counts of what was checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verdict {
     pub violations: Vec<Violation>,
     pub acknowledged: usize,
     pub refused: usize,
     pub unknown: usize,
-    /// Of the unknown ones, those that turned out to be in the room.
+    /// The number of sends of unknown outcome whose message is in the room.
     pub unknown_applied: usize,
     pub reads: usize,
     pub batches: usize,
-    /// Nodes whose room was compared with that of another.
+    /// The number of nodes whose copies of the room were compared.
     pub compared: usize,
 }
 
@@ -201,8 +201,8 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// Checks every room of the history. An error means that the history itself cannot be judged: it
-/// is malformed, a text was sent twice, or a room was never drained.
+/// Checks every room of the history. Fails if the history cannot be checked: it is malformed, a text was sent twice, or
+/// a room's final contents were never read.
 pub fn check(events: &[Event]) -> Result<BTreeMap<String, Verdict>> {
     let rooms = by_room(events)?;
     rooms
@@ -216,12 +216,12 @@ fn check_room(name: &str, room: &Room) -> Result<Verdict> {
     for send in &room.sends {
         ensure!(
             texts.insert(send.text),
-            "room {name}: {:?} was sent twice; a retry belongs to its send",
+            "room {name}: {:?} was sent twice; a retry is not a new operation",
             send.text
         );
     }
     let pages = pages_of(&room.drains).with_context(|| format!("room {name}"))?;
-    // Nodes that lag or differ are reported; the rest is judged by the longest.
+    // Differences between nodes are reported separately. All other checks use the longest copy.
     let longest = pages.iter().max_by_key(|(_, page)| page.len());
     let Some((_, log)) = longest else {
         bail!("room {name} was never drained");
@@ -258,7 +258,8 @@ fn check_room(name: &str, room: &Room) -> Result<Verdict> {
     })
 }
 
-/// The rooms of the nodes as far as they are written out. One that only names another is equal to it.
+/// Returns each node's copy of the room that is recorded in full. For a node that only refers to another node's copy,
+/// verifies the hash instead.
 fn pages_of<'r, 'a>(drains: &'r [Drain<'a>]) -> Result<Vec<(u64, &'r Page<'a>)>> {
     let mut pages: Vec<(u64, &Page)> = Vec::new();
     for drain in drains {
@@ -278,7 +279,7 @@ fn pages_of<'r, 'a>(drains: &'r [Drain<'a>]) -> Result<Vec<(u64, &'r Page<'a>)>>
     Ok(pages)
 }
 
-/// The first difference between the first node and each other.
+/// Returns the first difference between the first node and each other node.
 fn diverged(pages: &[(u64, &Page)]) -> Vec<Violation> {
     let Some(((first, page), others)) = pages.split_first() else {
         return Vec::new();
@@ -295,7 +296,7 @@ fn diverged(pages: &[(u64, &Page)]) -> Vec<Violation> {
     others.iter().filter_map(differs).collect()
 }
 
-/// Places where a page does not go on with the next seq. The page begins after `begin`.
+/// Returns the gaps in a page's seqs. The first seq should be `begin + 1`.
 fn gaps(index: Option<u64>, begin: u64, page: &Page) -> Vec<Violation> {
     let befores = std::iter::once(begin).chain(page.iter().map(|(seq, _)| *seq));
     let steps = befores.zip(page.iter().map(|(seq, _)| *seq));
@@ -323,7 +324,7 @@ fn duplicated(log: &Page) -> Vec<Violation> {
         .collect()
 }
 
-/// What was in the room, or in any page of it, without having been sent.
+/// Returns the messages in the room or in any read that were never sent, or whose send was refused.
 fn phantoms(room: &Room, log: &Page) -> Vec<Violation> {
     let sent = room.sends.iter().filter(|send| send.outcome != Outcome::Refused);
     let sent: HashSet<&str> = sent.map(|send| send.text).collect();
@@ -375,17 +376,17 @@ fn given_twice(room: &Room) -> Vec<Violation> {
         .collect()
 }
 
-/// Batches that are not there whole and in one piece, and reads that saw a part of one.
+/// Returns the batches that are incomplete or not consecutive, and the reads that saw only part of a batch.
 fn torn(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     let mut found = Vec::new();
-    // First and last seq of each, and its event.
+    // The first seq, last seq and event index of each intact batch.
     let mut whole: Vec<(u64, u64, u64)> = Vec::new();
     for batch in &room.batches {
         let sends = &room.sends[batch.places.clone()];
         let seqs: Vec<Option<u64>> = sends.iter().map(|send| at.get(send.text).copied()).collect();
         let index = batch.index;
         match (seqs.first().copied().flatten(), seqs.last().copied().flatten()) {
-            // Messages that were acknowledged and are gone are lost as well, and told as such.
+            // The whole batch is absent. If it was acknowledged, its messages are reported as lost elsewhere.
             (None, _) if seqs.iter().all(Option::is_none) => {}
             (Some(first), Some(last)) if seqs.iter().copied().eq((first..).take(seqs.len()).map(Some)) => {
                 whole.push((first, last, index));
@@ -409,7 +410,7 @@ fn torn(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     found
 }
 
-/// Pages that show what the room does not hold, or hold it elsewhere, or have gaps.
+/// Returns the violations in pages that were read: gaps, and messages that the final room lacks or has at another seq.
 fn misread(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     let mut found = Vec::new();
     for read in &room.reads {
@@ -436,7 +437,7 @@ fn misread(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
             .first()
             .map_or(read.last_seq, |(seq, _)| seq.saturating_sub(1));
         found.extend(gaps(Some(index), begin, &read.page));
-        // A newest page ends with the room's last message.
+        // A page of the newest messages must end with the room's last message.
         let end = read.page.last().map_or(begin, |(seq, _)| *seq);
         if end != read.last_seq {
             found.push(Violation::Gap {
@@ -449,16 +450,16 @@ fn misread(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     found
 }
 
-/// An operation at its place in the room's order.
+/// An operation with its position in the room's order.
 struct Placed {
-    /// Twice the seq for a send, one more than twice the last seq seen for a read.
+    /// The sort key: `2 * seq` for a send, and `2 * last_seq + 1` for a read.
     place: u64,
     index: u64,
     invoke_ns: u64,
     complete_ns: u64,
 }
 
-/// The sweep.
+/// Runs the sweep described in the module documentation, and returns the operations that contradict real time.
 fn out_of_time(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     let mut placed: Vec<Placed> = Vec::new();
     for send in &room.sends {
@@ -483,7 +484,7 @@ fn out_of_time(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
     }));
     placed.sort_by_key(|operation| (operation.place, operation.invoke_ns));
     let mut found = Vec::new();
-    // The earliest moment left, and the operation that set it.
+    // The earliest moment for the next operation, and the event index of the operation that set it.
     let (mut moment, mut set_by) = (0, 0);
     for operation in &placed {
         if operation.invoke_ns > moment {

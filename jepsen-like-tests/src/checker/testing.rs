@@ -1,11 +1,11 @@
-//! Histories made by hand, for the tests of checkers.
+//! A builder of handwritten histories for the checkers' tests.
 
 use serde_json::Value;
 
 use super::Checker;
 use crate::history::{Event, Kind, Process};
 
-/// A history in the making. Times are given in whole units; each event ends up in the order in which it is told.
+/// A history under construction. Events are kept in the order in which they are added.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Script {
     events: Vec<Event>,
@@ -29,7 +29,7 @@ impl Script {
         self
     }
 
-    /// Ends what the process has begun last.
+    /// Ends the process's most recent operation.
     pub(crate) fn end(&mut self, process: u64, time_ns: u64, kind: Kind) -> &mut Self {
         let of_process = |event: &&Event| event.process == Process::Client(process);
         let begun = self
@@ -49,7 +49,7 @@ impl Script {
         self
     }
 
-    /// Of the event told last.
+    /// Sets the value of the last added event.
     pub(crate) fn value(&mut self, value: impl Into<Value>) -> &mut Self {
         self.last().value = Some(value.into());
         self
@@ -70,12 +70,12 @@ impl Script {
         self
     }
 
-    /// As they were told.
+    /// Returns the events in the order in which they were added.
     pub(crate) fn events(&self) -> Vec<Event> {
         self.events.clone()
     }
 
-    /// The same, sorted by time: for histories that are told operation by operation.
+    /// Returns the events sorted by time, for histories that are built one operation at a time.
     pub(crate) fn sorted(&self) -> Vec<Event> {
         let mut events = self.events.clone();
         events.sort_by_key(|event| (event.time_ns, event.index));
@@ -85,7 +85,7 @@ impl Script {
         events
     }
 
-    /// The kind of each violation that the checker finds: the words before the colon.
+    /// Runs the checker and returns the kind of each violation: the text before the colon.
     pub(crate) fn found_by(&self, checker: &dyn Checker) -> Vec<String> {
         let judgement = checker.check(&self.events).expect("the history is well-formed");
         let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
@@ -93,6 +93,6 @@ impl Script {
     }
 
     fn last(&mut self) -> &mut Event {
-        self.events.last_mut().expect("an event was told")
+        self.events.last_mut().expect("an event was added")
     }
 }

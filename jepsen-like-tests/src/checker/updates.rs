@@ -1,13 +1,14 @@
-//! The update checker: does a counter count every acknowledged addition?
+//! The update checker. It verifies that a counter includes every acknowledged addition.
 //!
-//! An addition reads the counter and writes what it read plus one, under a lock. Where the write is guarded by the
-//! lock's token, none is lost. Where it is not, and its client was paused beyond the ttl between reading and writing,
-//! some must be: a control run in which none is lost proves nothing about the guarded one.
+//! An addition reads the counter and writes that value plus one, under a lock. If the write is guarded by the lock's
+//! token, no addition may be lost. If it is not guarded, and the client is paused past the ttl between the read and the
+//! write, some additions must be lost. An unguarded control run that loses none shows that the guarded run proved
+//! nothing.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
-//! | `counter.add` | counter | `value`: [`Addition`] | `ok`: `value`: `{"from": N}`, what was read; the counter was set to N + 1 |
-//! | `counter.drain` | counter | | `ok`: `value`: where the counter is in the end |
+//! | `counter.add` | counter | `value`: [`Addition`] | `ok`: `value`: `{"from": N}`, the value read; the counter was set to N + 1 |
+//! | `counter.drain` | counter | | `ok`: `value`: the counter's final value |
 
 use std::collections::BTreeMap;
 
@@ -21,10 +22,10 @@ use crate::history::Event;
 
 pub const ADD: &str = "counter.add";
 pub const DRAIN: &str = "counter.drain";
-/// All of these operations.
+/// The prefix of all operation names above.
 pub const PREFIX: &str = "counter.";
 
-/// Under which lock a counter is added to, and whether the write says so (`If-Lock`).
+/// The lock and token under which an addition runs, and whether its write is guarded by `If-Lock`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Addition {
     pub lock: String,
@@ -42,7 +43,7 @@ pub struct Updates;
 
 #[derive(Debug, Default)]
 struct Counter {
-    /// The events of acknowledged additions, by what each had read.
+    /// The event indexes of acknowledged additions, by the value that each one read.
     by_from: BTreeMap<u64, Vec<u64>>,
     acknowledged: u64,
     unknown: u64,
@@ -55,7 +56,7 @@ impl Checker for Updates {
     }
 
     fn about(&self) -> &'static str {
-        "counters that are read and written under a lock count every addition (without fencing they must not)"
+        "a counter updated under a lock loses no addition (a control run without fencing must lose some)"
     }
 
     fn needs(&self) -> &'static [&'static str] {
@@ -96,7 +97,7 @@ impl Checker for Updates {
 }
 
 impl Counter {
-    /// Additions to what another one had added to already.
+    /// Returns the number of lost updates: additions that read the same value as another addition.
     fn lost(&self) -> u64 {
         self.by_from.values().map(|events| events.len() as u64 - 1).sum()
     }
@@ -114,7 +115,7 @@ fn check_counter(name: &str, counter: &Counter, judgement: &mut Judgement) -> Re
     }
     ensure!(counter.end.is_some(), "counter {name} was never drained");
     let end = counter.end.unwrap_or_default();
-    // What was told above is not told again.
+    // Allow for the lost updates that were reported above.
     if end + counter.lost() < *acknowledged {
         judgement.violation(format_args!(
             "counted too little: {name} ends at {end}, and {acknowledged} additions were acknowledged"
@@ -136,7 +137,8 @@ mod tests {
     use crate::checker::testing::Script;
     use crate::history::Kind;
 
-    /// Additions that had read these, one of unknown outcome, and the end.
+    /// Returns a history with one acknowledged addition for each value in `froms`, one of unknown outcome, one that
+    /// failed, and the final value `end`.
     fn script(froms: &[u64], end: Option<u64>) -> Vec<Event> {
         let mut script = Script::default();
         let addition = json!(Addition {

@@ -1,5 +1,5 @@
-//! Loopback addresses of its own for each cluster, so that tests run side by side without sharing
-//! ports: node i of a cluster listens on the i-th address of a block in 127.0.0.0/8.
+//! Gives each cluster its own loopback addresses, so that tests can run in parallel without port conflicts. Node i of a
+//! cluster listens on the i-th address of a block in 127.0.0.0/8.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
@@ -9,31 +9,31 @@ use anyhow::{Result, bail};
 
 pub(super) const CLIENT_PORT: u16 = 7100;
 pub(super) const PEER_PORT: u16 = 7200;
-/// Where the proxy listens that stands before a node's peer port.
+/// The port of the proxy in front of a node's peer port.
 pub(super) const LINK_PORT: u16 = 7300;
 
-/// Addresses of one block: enough for nodes 1 to 15.
+/// The number of addresses in a block, enough for nodes 1 to 15.
 const BLOCK: u32 = 16;
-/// 127.1.0.0 to 127.255.255.255 in blocks: 127.0.x.x is left to everybody else.
+/// The number of blocks from 127.1.0.0 to 127.255.255.255. 127.0.x.x is left to other programs.
 const BLOCKS: u32 = (255 << 16) / BLOCK;
-/// Clusters that one process starts before its blocks may meet those of the next process id.
+/// The number of clusters that a process can start before its blocks overlap those of the next process id.
 const BLOCKS_PER_PROCESS: u32 = 61;
-/// The network of an isolated cluster, for as many places as one prefix of 24 bits has, but the last.
+/// The /24 network of an isolated cluster. Nodes use the addresses before .254, and clients use .254.
 const ISOLATED: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 0);
 const ISOLATED_BLOCK: u32 = 254;
-/// How many blocks are tried before giving up: each is taken only by another run on this machine.
+/// The number of blocks to try before giving up. A block is busy only if another run on this machine uses it.
 const TRIES: u32 = 64;
 
 /// The addresses of one cluster.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Block {
     first: u32,
-    /// How many addresses from the first one on.
+    /// The number of addresses, counted from `first`.
     size: u32,
 }
 
 impl Block {
-    /// That of an isolated cluster, whose network nobody else sees: nodes 1 to 253, and clients at 254.
+    /// Returns the block of an isolated cluster, which has a private network: nodes at 1 to 253, and clients at 254.
     pub(super) fn isolated() -> Self {
         Self {
             first: u32::from(ISOLATED),
@@ -41,12 +41,12 @@ impl Block {
         }
     }
 
-    /// Where clients of an isolated cluster are.
+    /// Returns the address of an isolated cluster's clients.
     pub(super) fn outside(&self) -> IpAddr {
         IpAddr::from(Ipv4Addr::from(self.first + self.size))
     }
 
-    /// The smallest place of a node that is none of these.
+    /// Returns the lowest address slot that is not in `taken`.
     pub(super) fn free_slot(&self, taken: &BTreeSet<u64>) -> Option<u64> {
         (1..u64::from(self.size)).find(|slot| !taken.contains(slot))
     }
@@ -76,7 +76,7 @@ impl Block {
         self.at(id, PEER_PORT)
     }
 
-    /// Where everybody finds the node, if there is a proxy before it.
+    /// Returns the address of the node's proxy, to which its peers connect if links are breakable.
     pub(super) fn front(&self, to: u64) -> SocketAddr {
         self.at(to, LINK_PORT)
     }
@@ -91,7 +91,7 @@ impl Block {
         SocketAddr::from((Ipv4Addr::from(self.first + offset), port))
     }
 
-    /// Nothing listens there: both ports can be bound, and are given back at once.
+    /// Returns whether the node's client and peer ports can be bound. They are released again at once.
     fn is_free(&self, id: u64) -> bool {
         [self.client(id), self.peer(id)]
             .into_iter()

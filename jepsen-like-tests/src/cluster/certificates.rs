@@ -1,4 +1,4 @@
-//! Certificates for nodes that speak TLS, made by the program under test, as an operator would make them.
+//! Creates TLS certificates for the nodes with `quorate cert`, as an operator would.
 
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ pub(super) struct Certificates {
 }
 
 impl Certificates {
-    /// For so many nodes; others get theirs when they need them.
+    /// Creates certificates for these nodes. Nodes that are added later get theirs on demand.
     pub(super) fn new(binary: &Path, folder: &Path, addresses: &[(u64, IpAddr)]) -> Result<Self> {
         let this = Self {
             binary: binary.to_owned(),
@@ -27,17 +27,17 @@ impl Certificates {
     }
 
     fn make(&self, id: u64, address: IpAddr) -> Result<()> {
-        let binary = self.binary.to_str().context("the program's path is no text")?;
-        let dir = self.dir.to_str().context("the folder's path is no text")?;
+        let binary = self.binary.to_str().context("the program's path is not valid UTF-8")?;
+        let dir = self.dir.to_str().context("the folder's path is not valid UTF-8")?;
         run(binary, &["cert", "--dir", dir, &format!("{id}={address}")]).map(drop)
     }
 
-    /// Whom clients trust.
+    /// Returns the path of the CA certificate that clients must trust.
     pub(super) fn authority(&self) -> PathBuf {
         self.dir.join("ca.crt")
     }
 
-    /// What `quorate serve` is told.
+    /// Returns the node's TLS flags for `quorate serve`. Creates its certificate if it has none.
     pub(super) fn flags(&self, id: u64, address: IpAddr) -> Result<Vec<String>> {
         let file = |name: String| self.dir.join(name).display().to_string();
         let (cert, key) = (file(format!("node-{id}.crt")), file(format!("node-{id}.key")));

@@ -1,4 +1,4 @@
-//! Wall clocks that are wrong, by libfaketime. The monotonic clock of the process stays right.
+//! Offsets a process's wall clock with libfaketime. The monotonic clock is not affected.
 
 use std::path::Path;
 
@@ -7,38 +7,38 @@ const LIBRARIES: [&str; 2] = [
     "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1",
     "/usr/lib/aarch64-linux-gnu/faketime/libfaketimeMT.so.1",
 ];
-/// In libfaketime's words, of two of its versions.
+/// Environment variables that keep libfaketime away from the monotonic clock, as two of its versions spell them.
 pub(super) const ONLY_THE_WALL_CLOCK: [&str; 3] = [
     "DONT_FAKE_MONOTONIC=1",
     "FAKETIME_DONT_FAKE_MONOTONIC=1",
-    // Later versions than Debian 12's; see `clean_up_after` for the others.
+    // Only versions newer than Debian 12's support this. For older ones, see `clean_up_after`.
     "FAKETIME_DISABLE_SHM=1",
 ];
 
-/// Takes away what the library keeps in memory for the children of a process, which it does not do itself when the
-/// process is killed. Of a process that had no such clock there is nothing.
+/// Removes the shared memory files that libfaketime leaves behind when a process is killed. Does nothing for a process
+/// that did not use the library.
 pub(super) fn clean_up_after(pid: u32) {
     for file in [format!("faketime_shm_{pid}"), format!("sem.faketime_sem_{pid}")] {
-        // It fails only where nothing is there.
+        // This fails only if the file does not exist.
         let _ = std::fs::remove_file(Path::new("/dev/shm").join(file));
     }
 }
 
-/// None where it is not installed.
+/// Returns the path of libfaketime, or `None` if it is not installed.
 pub(super) fn library() -> Option<&'static str> {
     LIBRARIES.into_iter().find(|library| Path::new(library).exists())
 }
 
-/// How to start a process whose wall clock is off.
+/// The settings for starting a process with an offset wall clock.
 #[derive(Debug, Clone)]
 pub struct WrongClock {
     library: &'static str,
-    /// In libfaketime's words, for example `+3600` or `-2h`.
+    /// The offset in libfaketime's syntax, for example `+3600` or `-2h`.
     offset: String,
 }
 
 impl WrongClock {
-    /// None where the library is not installed: say so and skip.
+    /// Returns `None` if libfaketime is not installed. The test should then print a notice and skip.
     pub fn off_by(offset: &str) -> Option<Self> {
         Some(Self {
             library: library()?,
@@ -46,7 +46,7 @@ impl WrongClock {
         })
     }
 
-    /// A command that replaces itself by the process.
+    /// Returns a command prefix that execs the process with this clock.
     pub(super) fn wrapper(&self) -> Vec<String> {
         let mut words = vec![
             "env".to_owned(),

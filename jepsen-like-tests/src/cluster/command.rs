@@ -1,11 +1,11 @@
-//! Tools of the system, run to their end.
+//! Runs system tools and waits for them to exit.
 
 use std::ffi::OsStr;
 use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
 
-/// Runs it and answers with what it printed; fails with what it complained of.
+/// Runs the program and returns its stdout. If it fails, the error includes its stderr.
 pub(crate) fn run(program: &str, args: &[impl AsRef<OsStr>]) -> Result<String> {
     let output = std::process::Command::new(program)
         .args(args)
@@ -25,7 +25,7 @@ pub(crate) fn run(program: &str, args: &[impl AsRef<OsStr>]) -> Result<String> {
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Whether the program can be found.
+/// Returns whether the program is on the `PATH`.
 pub(crate) fn exists(program: &str) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).any(|folder| folder.join(program).is_file())

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use super::Cluster;
 
 impl Cluster {
-    /// Copies the directory of a node that has ended into the cluster's folder.
+    /// Copies a stopped node's data directory into the cluster's folder, and returns the path of the copy.
     pub fn copy_data(&self, id: u64) -> Result<PathBuf> {
         let node = self.node(id);
         ensure!(!node.process.runs(), "node {id} still runs");
@@ -16,13 +16,13 @@ impl Cluster {
         Ok(copy)
     }
 
-    /// Replaces the directory of a node that has ended by a copy.
+    /// Replaces a stopped node's data directory with a copy.
     pub fn put_back(&self, id: u64, copy: &Path) -> Result<()> {
         self.wipe(id)?;
         copy_folder(copy, self.node(id).data())
     }
 
-    /// The index of the entry that node `id` has stored as confirmed by `peer`.
+    /// Returns the last log index that `peer` has confirmed, according to the `PEERS` file of node `id`.
     pub fn stored_about(&self, id: u64, peer: u64) -> Option<u64> {
         let value = |id, file: &str, name: &str| {
             let text = std::fs::read_to_string(self.find(id)?.data.join(file)).ok()?;
@@ -34,7 +34,7 @@ impl Cluster {
     }
 }
 
-/// Adds what `from` holds to `to`. Files keep the time of their last change.
+/// Copies the contents of `from` into `to` recursively, preserving the files' modification times.
 pub(super) fn copy_folder(from: &Path, to: &Path) -> Result<()> {
     std::fs::create_dir_all(to)?;
     for entry in std::fs::read_dir(from).with_context(|| format!("failed to read {}", from.display()))? {

@@ -1,5 +1,5 @@
-//! Which node has opened a connection. A node is found by everybody at one address, so the proxy before
-//! it cannot tell by the address who calls; the kernel can, by the socket at the other end.
+//! Finds out which node opened a connection. All peers reach a node at the same address, so its proxy cannot identify
+//! the caller by address. Instead, this module asks the kernel which process owns the caller's socket.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 
-/// A process that was just started may not be entered yet.
+/// How long a lookup is retried, because a process that has just started may not be registered yet.
 const KNOWN_WITHIN: Duration = Duration::from_millis(500);
 
-/// The nodes' processes, as far as they have been started.
+/// The processes of the nodes that have been started.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Diallers {
-    /// Process ids by node. Held for a look only.
+    /// Process ids by node id. The mutex is held only briefly.
     pids: Arc<Mutex<BTreeMap<u64, u32>>>,
 }
 
@@ -24,7 +24,7 @@ impl Diallers {
         self.pids.lock().expect("no holder of this lock panics").insert(id, pid);
     }
 
-    /// The node at the far end of an accepted connection: `near` is its end here.
+    /// Returns the node that opened an accepted connection. `far` is its remote address and `near` its local address.
     pub(super) async fn who(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
         let diallers = self.clone();
         let found = tokio::task::spawn_blocking(move || {
@@ -45,12 +45,12 @@ impl Diallers {
         let socket = format!("socket:[{inode}]");
         let pids = self.pids.lock().expect("no holder of this lock panics").clone();
         let owner = pids.into_iter().find(|(_, pid)| has_open(*pid, &socket));
-        owner.map(|(id, _)| id).context("no node has it")
+        owner.map(|(id, _)| id).context("no node's process owns the socket")
     }
 }
 
 fn has_open(pid: u32, socket: &str) -> bool {
-    // A process that has ended has nothing open.
+    // A process that has exited has no open sockets.
     let Ok(open) = std::fs::read_dir(format!("/proc/{pid}/fd")) else {
         return false;
     };
@@ -58,9 +58,10 @@ fn has_open(pid: u32, socket: &str) -> bool {
         .any(|entry| std::fs::read_link(entry.path()).is_ok_and(|target| target == Path::new(socket)))
 }
 
-/// Of the socket whose own address is `local`. The table's columns are number, local address, remote
-/// address, state, queues, timer, retransmits, user, time-out, inode; addresses are hexadecimal, the IP in
-/// the byte order of the machine.
+/// Returns the inode of the socket from `local` to `remote` in the text of `/proc/net/tcp`.
+///
+/// The columns are: number, local address, remote address, state, queues, timer, retransmits, user, time-out, inode.
+/// Addresses are hexadecimal, with the IP in the machine's byte order.
 fn inode_of(table: &str, local: SocketAddr, remote: SocketAddr) -> Option<u64> {
     let hex = |address: SocketAddr| match address {
         SocketAddr::V4(v4) => Some(format!(

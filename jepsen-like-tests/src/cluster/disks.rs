@@ -1,7 +1,7 @@
-//! Small disks for nodes: file systems in memory (tmpfs) of a fixed size, which fill as disks do.
+//! Small disks for nodes: in-memory file systems (tmpfs) of a fixed size, which can fill up like real disks.
 //!
-//! They are mounted in a mount namespace of their own, which lives as long as the process that keeps
-//! it, so that no mount is left behind, however a test ends. Only processes that enter it see them.
+//! They are mounted in a separate mount namespace that a keeper process holds open, so no mount is left behind however
+//! a test ends. Only processes that enter the namespace see them.
 
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read};
@@ -14,7 +14,8 @@ use tempfile::TempDir;
 
 use super::process::{spawn, tied_to_this_process};
 
-/// Mounts, says so, and keeps the namespace. Arguments: the size, then the folders.
+/// The keeper's script. It mounts the disks, prints `mounted`, and sleeps to keep the namespace alive. Its arguments
+/// are the size and then the folders.
 const KEEPER: &str = r#"
 size=$1; shift
 for folder in "$@"; do mount -t tmpfs -o "size=$size" quorate-test "$folder" || exit 1; done
@@ -31,14 +32,14 @@ pub struct SmallDisks {
 }
 
 impl SmallDisks {
-    /// Mounts a disk of `bytes` for each of the nodes 1 to `disks`. An error means, as a rule, that
-    /// this process may not mount: say so and skip.
+    /// Mounts a disk of `bytes` for each of the nodes 1 to `disks`. An error usually means that this process is not
+    /// allowed to mount. The test should then print a notice and skip.
     pub fn mount(disks: u64, bytes: u64) -> Result<Self> {
         let folder = tempfile::Builder::new().prefix("quorate-disks-").tempdir()?;
         let as_root = std::fs::metadata("/proc/self")?.uid() == 0;
         let mut command = tied_to_this_process(OsStr::new("unshare"));
         if !as_root {
-            // In a user namespace of its own even an ordinary user may mount a tmpfs, where the kernel permits it.
+            // An unprivileged user may mount a tmpfs inside a new user namespace, if the kernel allows it.
             command.args(["--user", "--map-root-user"]);
         }
         command.args(["--mount", "--propagation", "private", "sh", "-c", KEEPER, "sh"]);
@@ -75,20 +76,20 @@ impl SmallDisks {
         Ok(())
     }
 
-    /// Node `id`'s directory on its disk, as processes in the namespace see it.
+    /// Returns the data directory of node `id`, as seen from inside the namespace.
     pub(super) fn folder(&self, id: u64) -> Result<PathBuf> {
         ensure!((1..=self.disks).contains(&id), "there is no disk for node {id}");
         Ok(self.folder.path().join(format!("disk-{id}/node-{id}")))
     }
 
-    /// The same directory, as this process can see it.
+    /// Returns the data directory of node `id`, as seen from this process.
     pub fn from_outside(&self, id: u64) -> Result<PathBuf> {
         let inside = self.folder(id)?;
         let root = PathBuf::from(format!("/proc/{}/root", self.keeper.id()));
         Ok(root.join(inside.strip_prefix("/")?))
     }
 
-    /// The command that starts another one inside.
+    /// Returns a command prefix that runs a program inside the namespace.
     pub(super) fn enter(&self) -> Vec<String> {
         let mut words = vec!["nsenter".to_owned()];
         if !self.as_root {
@@ -105,7 +106,7 @@ impl SmallDisks {
 
 impl Drop for SmallDisks {
     fn drop(&mut self) {
-        // Both fail only if it is already gone. The mounts end with the last process inside.
+        // Both calls fail only if the keeper is already gone. The mounts disappear with the namespace's last process.
         let _ = self.keeper.kill();
         let _ = self.keeper.wait();
     }

@@ -1,5 +1,5 @@
-//! What can be done to the machines of a cluster, apart from signals: to their networks, disks and clocks.
-//! Each says in its result why it cannot be done where the cluster was started without what it needs.
+//! Injects network, disk and clock faults into a cluster. If the cluster was started without something that a fault
+//! needs, the method returns an error that says so.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -14,11 +14,11 @@ use super::namespaces::{Namespaces, Refused};
 use super::{Cluster, KILL_TIMEOUT, Node, clocks};
 use crate::http::Call;
 
-/// Why a fault cannot be made.
+/// The reason why a fault cannot be injected.
 type Why = String;
 
 impl Cluster {
-    /// Whether each node is on a machine of its own, with its own disk.
+    /// Checks that each node has its own network namespace and disk.
     pub fn is_isolated(&self) -> Result<(), Why> {
         match self.namespaces {
             Some(_) => Ok(()),
@@ -26,7 +26,7 @@ impl Cluster {
         }
     }
 
-    /// Whether links between nodes can be cut.
+    /// Checks that links between nodes can be cut.
     pub fn has_breakable_links(&self) -> Result<(), Why> {
         match self.network {
             Some(_) => Ok(()),
@@ -34,7 +34,7 @@ impl Cluster {
         }
     }
 
-    /// Whether the nodes' wall clocks can be moved.
+    /// Checks that the nodes' wall clocks can be changed.
     pub fn has_movable_clocks(&self) -> Result<(), Why> {
         match (self.levers, clocks::library()) {
             (true, Some(_)) => Ok(()),
@@ -43,18 +43,18 @@ impl Cluster {
         }
     }
 
-    /// Whether the nodes know each other by names, whose server can be broken.
+    /// Checks that the nodes address each other by host name, so that name resolution can be broken.
     pub fn has_named_peers(&self) -> Result<(), Why> {
         let named = self.names.as_ref().map(drop);
         named.ok_or_else(|| "the nodes know each other by address".to_owned())
     }
 
-    /// From now on the name server of all nodes answers so.
+    /// Sets how the name server responds to all nodes from now on.
     pub fn set_name_server(&self, server: super::NameServer) -> Result<()> {
         self.names.as_ref().context("the nodes have no names")?.set(server)
     }
 
-    /// Whether the nodes' syncs can be made to fail.
+    /// Checks that the nodes' syncs can be made to fail.
     pub fn has_failing_syncs(&self) -> Result<(), Why> {
         match (self.levers, has_failing_syncs()) {
             (true, true) => Ok(()),
@@ -73,7 +73,7 @@ impl Cluster {
         work(disk).with_context(|| format!("the disk of node {id}"))
     }
 
-    /// Adds one cut: nothing that `from` sends reaches `to`. Ends with one [`Cluster::mend_link`].
+    /// Blocks all traffic from node `from` to node `to`. Each call is undone by one call of [`Cluster::mend_link`].
     pub fn cut_link(&self, from: u64, to: u64) -> Result<()> {
         match &self.namespaces {
             Some(namespaces) => {
@@ -100,7 +100,7 @@ impl Cluster {
         }
     }
 
-    /// The node does not hear its clients any more, only its peers.
+    /// Blocks traffic from clients to the node. Its peers still reach it.
     pub fn cut_clients(&self, id: u64) -> Result<()> {
         let namespaces = self.namespaces()?;
         namespaces.refuse(self.known(id).slot, &Refused::From(namespaces.outside()))
@@ -111,7 +111,7 @@ impl Cluster {
         namespaces.accept(self.known(id).slot, &Refused::From(namespaces.outside()))
     }
 
-    /// Of all packets to the node, this share is lost, at random.
+    /// Drops this fraction of the packets to the node, at random.
     pub fn lose_packets(&self, id: u64, share: f64) -> Result<()> {
         self.namespaces()?.refuse(self.known(id).slot, &Refused::Share(share))
     }
@@ -120,7 +120,7 @@ impl Cluster {
         self.namespaces()?.accept(self.known(id).slot, &Refused::Share(share))
     }
 
-    /// Undoes all cuts and losses, and clears up.
+    /// Removes all cuts, packet loss, delays and corruption.
     pub fn mend_network(&self) -> Result<()> {
         if let Some(network) = &self.network {
             network.heal();
@@ -129,8 +129,8 @@ impl Cluster {
         self.namespaces.as_ref().map_or(Ok(()), Namespaces::accept_all)
     }
 
-    /// Pulls the plug of all of them at once: their disks take nothing any more, then their processes are
-    /// killed. When they start again they find what they had synced. They do not start by themselves.
+    /// Simulates a simultaneous power loss: shuts down the nodes' disks, then kills their processes. Only synced data
+    /// is sure to survive. The nodes are not restarted.
     pub async fn cut_power(&self, ids: &[u64]) -> Result<()> {
         for id in ids {
             self.with_disk(*id, LoopDisk::shut_down)?;
@@ -139,12 +139,12 @@ impl Cluster {
         self.restore_disks(ids).await
     }
 
-    /// From now on each write and each sync of the node is an error.
+    /// Makes every further write and sync of the node fail.
     pub fn break_disk(&self, id: u64) -> Result<()> {
         self.with_disk(id, LoopDisk::shut_down)
     }
 
-    /// The disks of nodes that have ended or are about to: as they were when they broke.
+    /// Waits until the nodes have exited, then remounts their disks with the contents they had when they broke.
     pub async fn restore_disks(&self, ids: &[u64]) -> Result<()> {
         for id in ids {
             self.node(*id).process.wait_end(KILL_TIMEOUT).await?;
@@ -153,7 +153,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Every write to the node's disk hangs, until [`Cluster::thaw_disk`].
+    /// Makes every write to the node's disk hang until [`Cluster::thaw_disk`].
     pub fn freeze_disk(&self, id: u64) -> Result<()> {
         self.with_disk(id, LoopDisk::freeze)
     }
@@ -162,12 +162,12 @@ impl Cluster {
         self.with_disk(id, LoopDisk::thaw)
     }
 
-    /// Leaves only so many bytes free on the node's disk.
+    /// Fills the node's disk until only `left` bytes are free.
     pub fn fill_disk(&self, id: u64, left: u64) -> Result<()> {
         self.with_disk(id, |disk| disk.fill(left).map(|_| ()))
     }
 
-    /// Takes back what [`Cluster::fill_disk`] did.
+    /// Undoes [`Cluster::fill_disk`].
     pub fn make_room(&self, id: u64) -> Result<()> {
         self.with_disk(id, |disk| {
             disk.make_room();
@@ -175,14 +175,14 @@ impl Cluster {
         })
     }
 
-    /// Gives back the room of a node's disk that is no part of the cluster any more. Elsewhere nothing is done.
+    /// Frees the disk of a node that has left the cluster. Does nothing if the node has no disk of its own.
     pub(crate) fn discard_disk(&self, id: u64) {
         if let Some(disk) = &self.known(id).disk {
             disk.discard();
         }
     }
 
-    /// Moves the node's wall clock to so many seconds from the right time.
+    /// Sets the node's wall clock to `offset_s` seconds from the real time.
     pub fn set_clock(&self, id: u64, offset_s: i64) -> Result<()> {
         let node = self.known(id);
         node.levers
@@ -191,38 +191,38 @@ impl Cluster {
             .set_clock(offset_s)
     }
 
-    /// From now on these calls of the node's process fail, until it ends.
+    /// Makes this system call fail in the node's process until the process exits.
     pub fn fail_syncs(&self, id: u64, syncs: Syncs) -> Result<()> {
         let node = self.node(id);
         let pid = node.process.id().context("the node was never started")?;
         node.levers
             .as_ref()
-            .context("the node has no failing syncs")?
+            .context("the node was started without libfiu")?
             .fail(pid, syncs)
     }
 
-    /// Who leads, as one question to each node shows it; none: nobody says that he does.
+    /// Asks each node once and returns the leader with the highest term. `None` if no node claims to be leader.
     pub async fn leader_now(&self) -> Option<u64> {
         let claims = self.claims(&self.ids()).await.ok()?;
         let leading = claims.into_iter().filter(|(_, leads, _)| *leads);
         leading.max().map(|(_, _, id)| id)
     }
 
-    /// Sends the call to this node; None: it does not answer, or not within this time.
+    /// Sends the call to this node. Returns `None` if no response arrives in time.
     pub(crate) async fn try_send(&self, id: u64, call: Call, within: Duration) -> Option<crate::http::Answer> {
         let asked = tokio::time::timeout(within, self.send(id, call.timeout(within))).await;
         asked.ok()?.ok()
     }
 
-    /// Nodes that are or were of the cluster.
+    /// Returns the cluster's current and former nodes.
     pub(crate) fn all_known(&self) -> Vec<(u64, Arc<Node>)> {
         self.roster().all()
     }
 
-    /// kill -9 to those of them that run, before any is waited for.
+    /// Sends SIGKILL to those of the nodes that are running, then waits until all have exited.
     pub(crate) async fn end(&self, ids: &[u64]) -> Result<()> {
         for id in ids {
-            // It may have ended a moment ago.
+            // The process may have just exited.
             let _ = self.node(*id).process.signal(Signal::SIGKILL);
         }
         for id in ids {
@@ -231,7 +231,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Copies the logs of all nodes, also of those that are gone, to this folder.
+    /// Copies the logs of all current and former nodes to this folder.
     pub fn keep_logs(&self, folder: &Path) -> Result<()> {
         std::fs::create_dir_all(folder)?;
         for entry in std::fs::read_dir(self.folder.path())? {

@@ -1,5 +1,5 @@
-//! What travels from one node to another, and how a proxy carries it: at once, late, with bytes changed, or
-//! not at all for a while.
+//! The traffic in one direction between two nodes (a flow), and the proxy that forwards it. The proxy can delay,
+//! corrupt or temporarily block a flow.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -14,32 +14,32 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-/// Bytes that a proxy holds in each direction of a connection while its flow is cut.
+/// The size of a proxy's read buffer for each direction of a connection, and so the largest chunk.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// Pieces that are on their way at once on one connection.
+/// The maximum number of delayed chunks in each direction of a connection. At the limit, the proxy stops reading.
 const PIECES_MAX: usize = 64;
 
-/// What the bytes of a flow meet. As it begins: nothing.
+/// The delay and corruption applied to a flow. The default is neither.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Weather {
-    /// How late a piece arrives, at random. Those of one connection stay in order, as TCP has it; those of two
-    /// connections overtake each other.
+    /// The range of a chunk's random delay. Chunks of one connection stay in order, as in TCP, but chunks of different
+    /// connections can overtake each other.
     pub delay: Range<Duration>,
-    /// How likely it is that one bit of a piece, which has at most 64 KiB, arrives wrong.
+    /// The probability that one bit is flipped in a chunk. A chunk has at most 64 KiB.
     pub corrupt: f64,
 }
 
 #[derive(Debug)]
 pub(super) struct Flow {
     open: watch::Sender<bool>,
-    /// Counts the resets of the link.
+    /// The number of times that the link has been reset.
     resets: watch::Sender<u64>,
-    /// Bytes that may still pass; when they are used up the flow is cut.
+    /// The number of bytes that may still pass before the flow is cut.
     allowance: AtomicU64,
-    /// Cuts that are counted: it is open again when none is left.
+    /// The number of `hold` calls not yet matched by a `release`. The flow reopens when this reaches zero.
     holds: AtomicU64,
-    /// Held to look or to put in.
+    /// The lock is held only briefly.
     weather: RwLock<Weather>,
 }
 
@@ -62,7 +62,7 @@ impl Flow {
         !*self.open.borrow()
     }
 
-    /// Undoes every cut, also one to come.
+    /// Undoes every cut, including one scheduled by `cut_after`.
     pub(super) fn open(&self) {
         self.allowance.store(u64::MAX, Ordering::Relaxed);
         self.holds.store(0, Ordering::Relaxed);
@@ -74,7 +74,7 @@ impl Flow {
     }
 
     pub(super) fn hold(&self) {
-        // Inside the sender's lock, so that a release at the same time cannot come between.
+        // Count under the sender's lock, so that a concurrent `release` cannot interleave.
         self.open.send_modify(|open| {
             self.holds.fetch_add(1, Ordering::Relaxed);
             *open = false;
@@ -97,7 +97,8 @@ impl Flow {
         *self.weather.write().expect("no holder of this lock panics") = weather;
     }
 
-    /// Counts what has passed. Without a limit the count never comes near its end.
+    /// Subtracts forwarded bytes from the allowance, and cuts the flow when it is used up. The default allowance is too
+    /// large to run out.
     fn passed(&self, bytes: usize) {
         let bytes = bytes as u64;
         let before = self
@@ -110,7 +111,7 @@ impl Flow {
         }
     }
 
-    /// Does to a piece what the weather is, and answers with how long it is held back.
+    /// Applies the configured corruption to a chunk, and returns how long to delay it.
     fn weathered(&self, piece: &mut [u8]) -> Duration {
         let weather = self.weather.read().expect("no holder of this lock panics");
         if *weather == Weather::default() {
@@ -128,7 +129,7 @@ impl Flow {
     }
 }
 
-/// Carries one connection to `exit` until either end closes it or the link is reset.
+/// Forwards one connection to `exit` until either end closes it or the link is reset.
 pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forth: &Flow, back: &Flow) {
     let mut resets = forth.resets.subscribe();
     let connected = tokio::select! {
@@ -136,11 +137,11 @@ pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forth: &Flow
         _ = resets.changed() => None,
     };
     let Some(mut outbound) = connected else {
-        // A refused connection, as well as a proxy can say it.
+        // Reset the connection, which is the closest that a proxy can get to refusing it.
         let _ = inbound.set_zero_linger();
         return;
     };
-    // Without it, small frames wait for acknowledgements; the nodes have set it on their side.
+    // Without TCP_NODELAY, small frames would wait for acknowledgements. The nodes set it on their sockets too.
     let _ = inbound.set_nodelay(true);
     let _ = outbound.set_nodelay(true);
     let broken = {
@@ -163,7 +164,7 @@ pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forth: &Flow
     }
 }
 
-/// The handshake of a connection needs both directions.
+/// Connects to `exit` once both directions are open, as a TCP handshake requires.
 async fn connect(exit: SocketAddr, forth: &Flow, back: &Flow) -> Option<TcpStream> {
     opened(&mut forth.open.subscribe()).await;
     opened(&mut back.open.subscribe()).await;
@@ -171,7 +172,7 @@ async fn connect(exit: SocketAddr, forth: &Flow, back: &Flow) -> Option<TcpStrea
 }
 
 async fn opened(open: &mut watch::Receiver<bool>) {
-    // The sender lives as long as the proxy, so this cannot fail; an ended network stays cut.
+    // The sender lives as long as the proxy, so this should not fail. If it does, the flow stays cut.
     if open.wait_for(|open| *open).await.is_err() {
         std::future::pending::<()>().await;
     }
@@ -184,7 +185,7 @@ async fn pump(
 ) -> std::io::Result<()> {
     let mut open = flow.open.subscribe();
     let mut buffer = vec![0; BUFFER_BYTES];
-    // Pieces on their way, each with its time of arrival; an empty one is the end.
+    // Delayed chunks, each with its delivery time. An empty chunk marks the end of the stream.
     let mut late: VecDeque<(Instant, Vec<u8>)> = VecDeque::new();
     loop {
         opened(&mut open).await;
@@ -193,9 +194,9 @@ async fn pump(
         tokio::select! {
             biased;
             () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
-                // It may have been cut meanwhile.
+                // The flow may have been cut during the sleep.
                 opened(&mut open).await;
-                let (_, piece) = late.pop_front().expect("its time has come");
+                let (_, piece) = late.pop_front().expect("the queue has a due chunk");
                 if piece.is_empty() {
                     return to.shutdown().await;
                 }
@@ -206,14 +207,14 @@ async fn pump(
                 let read = read?;
                 let delay = flow.weathered(&mut buffer[..read]);
                 if delay.is_zero() && late.is_empty() && read > 0 {
-                    // It may have been cut while the read waited.
+                    // The flow may have been cut while the read was pending.
                     opened(&mut open).await;
                     to.write_all(&buffer[..read]).await?;
                     flow.passed(read);
                     continue;
                 }
                 let due = Instant::now() + delay;
-                // In their order, as TCP has it.
+                // Keep the chunks in order, as TCP does.
                 let due = late.back().map_or(due, |(last, _)| due.max(*last));
                 late.push_back((due, buffer[..read].to_vec()));
             }
@@ -227,7 +228,7 @@ mod tests {
 
     use super::*;
 
-    /// Both ends of a connection that is carried with this flow forth.
+    /// Returns both ends of a proxied connection whose forward direction uses the flow `forth`.
     async fn carried(forth: Arc<Flow>) -> (TcpStream, TcpStream) {
         let [near, far] = [
             TcpListener::bind("127.0.0.1:0").await.expect("a port is free"),

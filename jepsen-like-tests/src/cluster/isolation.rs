@@ -1,6 +1,6 @@
-//! A place of its own for a run: a network and a mount namespace, which this process enters by starting
-//! itself again inside them. What is made there (addresses, packet filters, mounts) nobody else sees, and
-//! the kernel removes it with the last process inside, however the run ends.
+//! Isolates a run in its own network and mount namespaces, which the process enters by re-executing itself. Addresses,
+//! packet filters and mounts created there are invisible outside. The kernel removes them when the last process inside
+//! exits, however the run ends.
 
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -10,13 +10,13 @@ use anyhow::{Context, Result, bail};
 
 use super::command::{exists, run};
 
-/// Says to the process, started again, that it is inside: its own id, which stays the same when a process
-/// replaces itself and which no child of it has.
+/// The environment variable that tells the re-executed process that it is inside. Its value is the process id, which
+/// exec preserves and no child shares.
 const INSIDE: &str = "QUORATE_TORTURE_INSIDE";
-/// Everything that runs make here lies below it, in memory, and hides what the machine has there: so that
-/// names of namespaces, locks of packet filters and mount points are the run's own.
+/// The directory for everything that a run creates. A tmpfs is mounted over it, so that namespace names, iptables locks
+/// and mount points are private to the run.
 const PLACE: &str = "/run";
-/// Where libraries of the nodes keep what they share with their children, and leave it when they are killed.
+/// The directory in which the nodes' preloaded libraries keep shared memory, which they leave behind when killed.
 const SHARED_MEMORY: &str = "/dev/shm";
 /// The tools that faults need, and the Debian package of each.
 const TOOLS: [(&str, &str); 8] = [
@@ -30,28 +30,30 @@ const TOOLS: [(&str, &str); 8] = [
     ("mkfs.ext4", "e2fsprogs"),
 ];
 
-/// That this process is inside. One cluster at a time may live here.
+/// Proof that this process is inside the namespaces. Only one cluster at a time may run there.
 #[derive(Debug, Clone)]
 pub struct Isolation {
     folder: PathBuf,
 }
 
 impl Isolation {
-    /// Where a cluster may keep its files and mount its disks. Gone with the last process inside.
+    /// Returns the folder for a cluster's files and disk mounts. It disappears with the last process inside.
     pub(super) fn folder(&self) -> &Path {
         &self.folder
     }
 }
 
-/// Starts this process again inside, with the same arguments and the same process id, where it then goes
-/// on here and gets its `Isolation`. To be called before there are threads or children: they do not come
-/// along. An error says why it is not permitted; then nothing has changed.
+/// Re-executes this process inside new namespaces, with the same arguments and process id. When the new program calls
+/// this function again, it returns the `Isolation`.
+///
+/// Call this before starting threads or child processes, because they do not move into the namespaces. If isolation is
+/// not permitted, the error says why, and nothing has changed.
 pub fn enter() -> Result<Isolation> {
     if std::env::var(INSIDE).is_ok_and(|id| id == std::process::id().to_string()) {
         return furnish();
     }
     permitted()?;
-    let own = std::env::current_exe().context("this program cannot find itself")?;
+    let own = std::env::current_exe().context("failed to find the path of this executable")?;
     let failed = Command::new("unshare")
         .args(["--net", "--mount", "--propagation", "private", "--"])
         .arg(own)
@@ -61,7 +63,7 @@ pub fn enter() -> Result<Isolation> {
     Err(failed).context("failed to start again in a namespace")
 }
 
-/// Whether this process may have namespaces, and has the tools for what is done there.
+/// Checks that this process may create namespaces and that the required tools are installed.
 fn permitted() -> Result<()> {
     if let Some((tool, package)) = TOOLS.into_iter().find(|(tool, _)| !exists(tool)) {
         bail!("{tool} is missing (Debian package {package})");
@@ -74,14 +76,14 @@ fn permitted() -> Result<()> {
         .stdin(Stdio::null())
         .output()?;
     if !tried.status.success() {
-        bail!("no namespaces here: {}", String::from_utf8_lossy(&tried.stderr).trim());
+        bail!("cannot create namespaces: {}", String::from_utf8_lossy(&tried.stderr).trim());
     }
     Ok(())
 }
 
 fn furnish() -> Result<Isolation> {
     let folder = Path::new(PLACE).join("quorate-torture");
-    // A second call finds everything made.
+    // Skip the setup if an earlier call has done it.
     if !folder.is_dir() {
         for place in [PLACE, SHARED_MEMORY] {
             run("mount", &["-t", "tmpfs", "quorate-torture", place])?;
@@ -93,18 +95,18 @@ fn furnish() -> Result<Isolation> {
     Ok(Isolation { folder })
 }
 
-/// For tests: runs the test of this name inside, in a process of its own, unless this is that process.
-/// None: it was done there, or skipped out loud; there is nothing left to do here.
+/// Runs the test called `name` in a child process inside the namespaces. Returns the `Isolation` in that child. Returns
+/// `None` in the parent, after the child has passed or the test was skipped with a notice.
 pub fn inside_test(name: &str) -> Option<Isolation> {
     const WANTED: &str = "QUORATE_TORTURE_TEST";
     if std::env::var(WANTED).is_ok_and(|wanted| wanted == name) {
-        return Some(enter().expect("the process that started this one has tried"));
+        return Some(enter().expect("the parent process has checked that isolation is permitted"));
     }
     if let Err(why) = permitted() {
         eprintln!("SKIPPED {name}: {why:#}");
         return None;
     }
-    let own = std::env::current_exe().expect("a test knows where it is");
+    let own = std::env::current_exe().expect("the test executable has a path");
     let status = super::process::tied_to_this_process(own.as_os_str())
         .args([name, "--exact", "--nocapture", "--test-threads=1"])
         .env(WANTED, name)

@@ -1,5 +1,5 @@
-//! Libraries put between a node and the system, and what pulls on them while it runs: a wall clock that can
-//! be moved (libfaketime; the monotonic clock stays right), and syncs that fail (libfiu).
+//! Preloads libraries into a node and controls them while it runs. libfaketime changes the wall clock (but not the
+//! monotonic clock), and libfiu makes syncs fail.
 
 use std::path::{Path, PathBuf};
 
@@ -8,11 +8,11 @@ use anyhow::{Context, Result, ensure};
 use super::clocks;
 use super::command::{exists, run};
 
-/// Where Debian's package `fiu-utils` puts the libraries: the one that listens for orders, the one that fails.
+/// The libraries of Debian's package `fiu-utils`: the first receives control commands, the second injects the failures.
 const FAILING: [&str; 2] = ["/usr/lib/fiu/fiu_run_preload.so", "/usr/lib/fiu/fiu_posix_preload.so"];
-/// A process takes an order at once, unless it is gone.
+/// The time-out for a libfiu command. A process accepts a command immediately unless it has exited.
 const ORDER_TIMEOUT_S: &str = "2";
-/// EIO, as the kernel says it.
+/// The error number of EIO.
 const INPUT_OUTPUT_ERROR: &str = "5";
 
 /// The system calls that can be made to fail.
@@ -33,11 +33,11 @@ impl Syncs {
     }
 }
 
-/// Of one node.
+/// The controls for one node's preloaded libraries.
 #[derive(Debug)]
 pub(super) struct Levers {
     clock: Option<Clock>,
-    /// What the orders to libfiu are named by, besides the process id.
+    /// The path prefix of libfiu's control FIFOs. The process id is appended to it.
     orders: Option<PathBuf>,
 }
 
@@ -48,7 +48,7 @@ struct Clock {
 }
 
 impl Levers {
-    /// What is installed, with its files named by this node in `folder`.
+    /// Sets up those libraries that are installed, with the node's control files in `folder`.
     pub(super) fn installed(folder: &Path, id: u64) -> Result<Self> {
         let levers = Self {
             clock: clocks::library().map(|library| Clock {
@@ -61,7 +61,7 @@ impl Levers {
         Ok(levers)
     }
 
-    /// A command that replaces itself by the process, which also loads `other_library`.
+    /// Returns a command prefix that execs the process with these libraries and `other_library` preloaded.
     pub(super) fn wrapper(&self, other_library: Option<&str>) -> Vec<String> {
         let mut libraries = Vec::from_iter(other_library);
         let mut words = vec!["env".to_owned()];
@@ -79,28 +79,28 @@ impl Levers {
         words
     }
 
-    /// Moves the wall clock to so many seconds from the right time, at once.
+    /// Sets the wall clock to `offset_s` seconds from the real time, with immediate effect.
     pub(super) fn set_clock(&self, offset_s: i64) -> Result<()> {
         let Some(clock) = &self.clock else {
             return Ok(());
         };
-        // Replaced as a whole: the node reads it at any moment.
+        // Replace the file atomically, because the node may read it at any moment.
         let new = clock.file.with_extension("clock-new");
         std::fs::write(&new, format!("{offset_s:+}\n"))?;
         Ok(std::fs::rename(new, &clock.file)?)
     }
 
-    /// From now on, until the process ends.
+    /// Makes this system call fail in the process until the process exits.
     pub(super) fn fail(&self, pid: u32, syncs: Syncs) -> Result<()> {
         let orders = self.orders.as_ref().context("libfiu is not installed")?;
         let order = format!(
             "enable name=posix/io/sync/{},failinfo={INPUT_OUTPUT_ERROR}",
             syncs.name()
         );
-        let orders = orders.to_str().context("names are text")?;
+        let orders = orders.to_str().context("the FIFO's path is not valid UTF-8")?;
         let fifo = format!("{orders}-{pid}.in");
         ensure!(Path::new(&fifo).exists(), "process {pid} does not listen at {fifo}");
-        // It waits for the process to take the order, which one that has just ended never does.
+        // fiu-ctrl waits until the process accepts the command, so it would hang if the process has just exited.
         run(
             "timeout",
             &[
@@ -147,7 +147,7 @@ mod tests {
         if clocks::library().is_none() {
             return eprintln!("SKIPPED a_running_process_sees_its_clock_jump: libfaketime is not installed");
         }
-        // A shell asks by itself; `date` is a new process, which shows the same file.
+        // Each `date` is a new process, but it reads the same offset file as the shell.
         let (folder, levers, process) = shell("date +%s; while [ ! -e \"$1/go\" ]; do sleep 0.01; done; date +%s");
         process.start().expect("a shell can be started");
         let first = crate::wait::eventually("the first time", Duration::from_secs(10), async || {
@@ -170,7 +170,7 @@ mod tests {
         if !has_failing_syncs() {
             return eprintln!("SKIPPED syncs_fail_in_a_running_process_and_other_calls_do_not: no libfiu");
         }
-        // dd writes, syncs the data and says what came of it; it waits for its input.
+        // dd waits for its input, writes it, syncs the data and reports the result.
         let script = "exec dd if=\"$1/in\" of=\"$1/out\" conv=fdatasync";
         let (folder, levers, process) = shell(script);
         let input = folder.path().join("in");
@@ -178,7 +178,7 @@ mod tests {
         process.start().expect("a shell can be started");
         let pid = process.id().expect("it was started");
         let writer = std::fs::File::options();
-        crate::wait::eventually("it takes the order", Duration::from_secs(10), async || {
+        crate::wait::eventually("dd accepts the command", Duration::from_secs(10), async || {
             levers.fail(pid, Syncs::Fdatasync)
         })
         .await

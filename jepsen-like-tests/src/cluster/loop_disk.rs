@@ -1,7 +1,6 @@
-//! A disk for one node: an ext4 file system in a file that has no name, so that it can lose power, hang
-//! and fill up alone. Nothing of it is left when the process that made it ends, however that happens: the
-//! file has no name from the beginning, and the kernel takes the loop device away with the last mount and
-//! the last open descriptor.
+//! A disk for one node: an ext4 file system on a loop device, which can lose power, hang or fill up independently of
+//! the other nodes. Nothing is left behind however the process ends. The backing file has no name, and the kernel
+//! removes the loop device once it is unmounted and closed.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -14,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::command::run;
 
-/// The one system call that no safe function has: `EXT4_IOC_SHUTDOWN`.
+/// Wraps the `EXT4_IOC_SHUTDOWN` ioctl, the only system call here that has no safe wrapper.
 mod power {
     #![allow(unsafe_code)]
 
@@ -22,45 +21,45 @@ mod power {
 
     nix::ioctl_read!(ext4_shutdown, b'X', 125, u32);
 
-    /// Of the ways to shut down: not even the journal is flushed (`EXT4_GOING_FLAGS_NOLOGFLUSH`).
+    /// The shutdown mode that does not even flush the ext4 journal (`EXT4_GOING_FLAGS_NOLOGFLUSH`).
     const NOTHING_IS_FLUSHED: u32 = 2;
 
-    /// From now on nothing reaches the disk of the file system on which this lies.
+    /// Shuts down the file system that contains the file `open`. No further writes reach its disk.
     pub(super) fn cut(open: &std::fs::File) -> nix::Result<()> {
         let mut how = NOTHING_IS_FLUSHED;
-        // Sound: the kernel reads one u32 through a pointer to a live one, and the descriptor is open.
+        // SAFETY: the kernel reads one u32 through the pointer, which points to a live u32, and the descriptor is open.
         unsafe { ext4_shutdown(open.as_raw_fd(), &raw mut how) }?;
         Ok(())
     }
 }
 
-/// Tables that nobody needs are not written to the file in the background.
+/// The mount option that stops ext4 from initializing unused inode tables in the background.
 const OPTIONS: &str = "noinit_itable";
-/// The file that takes up room.
+/// The name of the file that fills up the disk.
 const FILLER: &str = "filler";
-/// Freezes, says so, and thaws when its input ends: also when the process that wants it frozen is killed, since
-/// nobody could end a process that waits for a frozen disk.
+/// A script that freezes the disk, prints `frozen`, and thaws the disk when its stdin closes. So the disk also thaws if
+/// the harness is killed. This matters because a process blocked on a frozen disk cannot be killed.
 const FREEZER: &str = r#"fsfreeze -f "$1" || exit 1; echo frozen; read -r _; fsfreeze -u "$1""#;
 
 #[derive(Debug)]
 pub(crate) struct LoopDisk {
     mount: PathBuf,
-    /// The loop device, which stays while this is open. Held to take out.
+    /// The loop device, which exists as long as this file is open. The mutex is held only to take the file.
     device: Mutex<Option<File>>,
     device_path: String,
-    /// Who keeps it frozen. Held to put in or take out.
+    /// The process that keeps the disk frozen, if any. The mutex is held only to start or take it.
     freezer: Mutex<Option<Child>>,
 }
 
 impl LoopDisk {
-    /// Makes and mounts one at `mount`. Its file takes only as much room as was written.
+    /// Creates a disk and mounts it at `mount`. The backing file is sparse, so it grows only as data is written.
     pub(crate) fn create(mount: PathBuf, bytes: u64) -> Result<Self> {
         let image = tempfile::tempfile()?;
         image.set_len(bytes)?;
         let image_path = format!("/proc/{}/fd/{}", std::process::id(), image.as_raw_fd());
         run("mkfs.ext4", &["-q", "-F", "-m", "0", "-E", "nodiscard", &image_path])?;
         std::fs::create_dir_all(&mount)?;
-        let at = mount.to_str().context("a mount point is text")?;
+        let at = mount.to_str().context("the mount point is not valid UTF-8")?;
         run("mount", &["-o", &format!("loop,{OPTIONS}"), &image_path, at])?;
         let device_path = run("findmnt", &["-n", "-o", "SOURCE", at])?.trim().to_owned();
         let device = File::open(&device_path).with_context(|| format!("failed to open {device_path}"))?;
@@ -76,24 +75,24 @@ impl LoopDisk {
         &self.mount
     }
 
-    /// From now on every write and every sync of whoever has it open is an error, and what was not synced
-    /// will not be there after [`LoopDisk::mount_again`].
+    /// Makes every further write and sync fail. Unsynced data will be missing after [`LoopDisk::mount_again`].
     pub(crate) fn shut_down(&self) -> Result<()> {
         power::cut(&File::open(&self.mount)?).context("failed to shut the file system down")
     }
 
-    /// Unmounts and mounts: what the disk holds is all that is left. Whoever has files open must have ended.
+    /// Remounts the disk, which keeps only the data that reached it. All processes with open files on it must have
+    /// exited.
     pub(crate) fn mount_again(&self) -> Result<()> {
         self.unmount()?;
-        let at = self.mount.to_str().context("a mount point is text")?;
+        let at = self.mount.to_str().context("the mount point is not valid UTF-8")?;
         run("mount", &["-o", OPTIONS, self.device_path.as_str(), at])?;
-        // Its deletion may be among what was not synced, and whoever deleted it believes that it is gone.
+        // Delete the filler file again, because an earlier deletion may not have been synced.
         self.make_room();
         Ok(())
     }
 
     fn unmount(&self) -> Result<()> {
-        let at = self.mount.to_str().context("a mount point is text")?;
+        let at = self.mount.to_str().context("the mount point is not valid UTF-8")?;
         run("umount", &[at])?;
         Ok(())
     }
@@ -118,7 +117,7 @@ impl LoopDisk {
         Ok(())
     }
 
-    /// Does nothing to one that is not frozen.
+    /// Thaws the disk. Does nothing if it is not frozen.
     pub(crate) fn thaw(&self) -> Result<()> {
         let freezer = self.freezer.lock().expect("no holder of this lock panics").take();
         if let Some(mut child) = freezer {
@@ -128,7 +127,7 @@ impl LoopDisk {
         Ok(())
     }
 
-    /// Takes up room until only `left` bytes are free. Answers with the file that takes it up.
+    /// Fills the disk until only `left` bytes are free. Returns the path of the filler file.
     pub(crate) fn fill(&self, left: u64) -> Result<PathBuf> {
         let space = nix::sys::statvfs::statvfs(&self.mount)?;
         let free = space.blocks_available() * space.fragment_size();
@@ -141,17 +140,17 @@ impl LoopDisk {
         Ok(filler)
     }
 
-    /// Gives back what [`LoopDisk::fill`] took. Does nothing where it took nothing, or while the power is off:
-    /// then [`LoopDisk::mount_again`] does it.
+    /// Frees the space that [`LoopDisk::fill`] took, if any. While the disk is shut down this has no effect, and
+    /// [`LoopDisk::mount_again`] frees the space instead.
     pub(crate) fn make_room(&self) {
         let _ = std::fs::remove_file(self.mount.join(FILLER));
     }
 
-    /// Gives its room back to the machine. Nothing of it can be used any more.
+    /// Unmounts the disk and frees its backing file. The disk cannot be used afterwards.
     pub(crate) fn discard(&self) {
         let device = self.device.lock().expect("no holder of this lock panics").take();
         if device.is_some() {
-            // A frozen one cannot be unmounted. What fails here goes with the namespace.
+            // A frozen disk cannot be unmounted. Errors are ignored, because the mount disappears with the namespace.
             let _ = self.thaw();
             let _ = run("umount", &["-l", &self.mount.to_string_lossy()]);
         }
@@ -186,7 +185,7 @@ mod tests {
         file.write_all(text.as_bytes()).expect("the disk has room");
         if synced {
             file.sync_all().expect("the disk works");
-            let folder = File::open(path.parent().expect("it lies on the disk")).expect("it is there");
+            let folder = File::open(path.parent().expect("it has a parent")).expect("it is there");
             folder.sync_all().expect("the disk works");
         }
     }
@@ -236,7 +235,7 @@ mod tests {
         disk.fill(4 << 20).expect("there is more free than that");
         let path = disk.mount_point().join("file");
         fs::write(&path, vec![0; 8 << 20]).expect_err("eight megabytes do not fit into four");
-        fs::remove_file(&path).expect("it was begun");
+        fs::remove_file(&path).expect("the file was created");
         disk.make_room();
         fs::write(&path, vec![0; 8 << 20]).expect("there is room again");
     }
@@ -251,7 +250,7 @@ mod tests {
         filler.sync_all().expect("the disk works");
         drop(filler);
         disk.make_room();
-        // The power goes before the deletion is on the disk.
+        // Cut the power before the deletion reaches the disk.
         disk.shut_down().expect("ext4 can be shut down");
         disk.mount_again().expect("nobody has files open");
         fs::write(disk.mount_point().join("file"), vec![0; 8 << 20]).expect("there is room again");

@@ -1,5 +1,4 @@
-//! Changes of the membership, as an operator makes them: add, remove, replace, hand over; and the
-//! questions that show what came of them.
+//! Changes the membership as an operator would (add, remove, replace, transfer leadership), and queries the result.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +11,11 @@ use super::{Cluster, Node};
 use crate::http::{Answer, Call, NoAnswer};
 use crate::wait::eventually;
 
-/// From the start of a new node until it votes; it may have everything to receive.
+/// The time-out from the start of a new node until it is a voter. It may have to receive the whole state first.
 pub const JOIN_TIMEOUT: Duration = Duration::from_secs(40);
-/// From the end of its membership until a node's process has noticed and ended.
+/// The time-out from a node's removal until its process exits.
 const REMOVED_TIMEOUT: Duration = Duration::from_secs(20);
-/// A change of the membership is at most as long under way as the contract lets a caller wait.
+/// The time-out for a membership change. It covers the longest time that the API may keep a caller waiting.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A node that is to be added.
@@ -27,14 +26,14 @@ pub struct Newcomer {
     args: Vec<String>,
 }
 
-/// Which addresses a newcomer has.
+/// The address slot that a new node uses.
 #[derive(Debug, Clone, Copy)]
 enum Place {
-    /// Those of its own number.
+    /// The slot with the same number as the node's id.
     Own,
-    /// Those that this node had.
+    /// The slot that the node with this id used.
     Of(u64),
-    /// These, which nobody has.
+    /// The slot with this number, which no node uses.
     Free(u64),
 }
 
@@ -43,7 +42,7 @@ impl Newcomer {
         self.id
     }
 
-    /// On addresses of its own.
+    /// Describes a new node that uses the address slot of its own id.
     pub fn new(id: u64) -> Self {
         Self {
             id,
@@ -52,13 +51,13 @@ impl Newcomer {
         }
     }
 
-    /// On the addresses that `other` had, which must be gone.
+    /// Makes the node use the addresses of node `other`, which must be gone.
     pub fn at_addresses_of(mut self, other: u64) -> Self {
         self.place = Place::Of(other);
         self
     }
 
-    /// Further arguments for its `quorate serve`.
+    /// Adds arguments to the node's `quorate serve`.
     pub fn serve_args(mut self, args: &[&str]) -> Self {
         self.args.extend(args.iter().map(|arg| (*arg).to_owned()));
         self
@@ -66,27 +65,26 @@ impl Newcomer {
 }
 
 impl Cluster {
-    /// Starts a new node with `--join` and waits until it votes and is ready.
+    /// Starts a new node with `--join` and waits until it is a voter and ready.
     pub async fn add(&self, id: u64) -> Result<()> {
         self.start_new(&Newcomer::new(id)).await?;
         self.wait_voter(id).await?;
         self.wait_ready(&[id]).await
     }
 
-    /// Starts a new node, which joins the cluster; does not wait for it.
+    /// Starts a new node that joins the cluster. Does not wait for it.
     pub async fn start_new(&self, newcomer: &Newcomer) -> Result<()> {
         self.prepare_new(newcomer).await?;
         self.restart(newcomer.id)
     }
 
-    /// Makes ready to start a new node, which [`Cluster::restart`] then does: the links to it are there,
-    /// and can be cut before it begins.
+    /// Prepares a new node without starting it, so that its links can be cut first. [`Cluster::restart`] starts it.
     pub async fn prepare_new(&self, newcomer: &Newcomer) -> Result<()> {
         let via = self.leader().await?;
         self.prepare_joining(newcomer, self.node(via).url()).await
     }
 
-    /// The same, with the client URLs of the nodes that it is to ask.
+    /// Prepares a new node that will join through these client URLs.
     async fn prepare_joining(&self, newcomer: &Newcomer, urls: String) -> Result<()> {
         let slot = self.slot_of(newcomer);
         let mut args = vec!["--join".to_owned(), urls];
@@ -104,8 +102,8 @@ impl Cluster {
         }
     }
 
-    /// Prepares a node with a number and addresses that none has now, which [`Cluster::restart`] then starts.
-    /// Needs no node to answer.
+    /// Prepares a node with a new id and free addresses. [`Cluster::restart`] starts it. This works even if no node
+    /// responds.
     pub(crate) async fn prepare_another(&self) -> Result<Newcomer> {
         let (id, slot) = {
             let roster = self.roster();
@@ -122,7 +120,7 @@ impl Cluster {
         Ok(newcomer)
     }
 
-    /// The body of a request to add this node.
+    /// Returns the body of a request to add this node.
     pub fn registration(&self, newcomer: &Newcomer, replaces: Option<u64>) -> Value {
         let slot = self.slot_of(newcomer);
         let peer = self.peer_address(slot);
@@ -138,8 +136,8 @@ impl Cluster {
         body
     }
 
-    /// Puts a new node in the place of one that is dead: says so to the cluster, starts the new one,
-    /// and waits until it votes and the old one is no member.
+    /// Replaces a dead node: registers the replacement, starts it, and waits until it is a voter and the old node has
+    /// left the membership.
     pub async fn replace(&self, old: u64, newcomer: &Newcomer) -> Result<()> {
         let via = self.leader_among(&self.others(old)).await?;
         let asked = Call::post("/v1/cluster/nodes", &self.registration(newcomer, Some(old)));
@@ -148,7 +146,7 @@ impl Cluster {
         self.start_new(newcomer).await?;
         self.wait_voter(newcomer.id).await?;
         self.wait_ready(&[newcomer.id]).await?;
-        eventually("the old node is no member", JOIN_TIMEOUT, async || {
+        eventually("the old node is removed", JOIN_TIMEOUT, async || {
             let members = self.membership(via).await.map_err(|error| format!("{error:#}"))?;
             match node_of(&members, old) {
                 None => Ok(()),
@@ -158,10 +156,10 @@ impl Cluster {
         .await
     }
 
-    /// Waits until a node other than it says that this node votes.
+    /// Waits until another node reports this node as a voter.
     pub async fn wait_voter(&self, id: u64) -> Result<()> {
-        let waited = eventually("the node votes", JOIN_TIMEOUT, async || {
-            let mut seen = format!("no node tells of node {id}");
+        let waited = eventually("the node is a voter", JOIN_TIMEOUT, async || {
+            let mut seen = format!("no node reports on node {id}");
             for other in self.others(id) {
                 let Ok(answer) = self.probe(other, "/v1/cluster").await else {
                     continue;
@@ -170,7 +168,7 @@ impl Cluster {
                 match node_of(&members, id) {
                     Some(node) if node["role"] == "voter" && !is_under_way(&members, id) => return Ok(()),
                     Some(node) => seen = format!("{node}; changes: {}", members["changes"]),
-                    None => seen = format!("node {other} tells: {}", members["changes"]),
+                    None => seen = format!("node {other} reports: {}", members["changes"]),
                 }
             }
             Err(seen)
@@ -184,13 +182,13 @@ impl Cluster {
         }
     }
 
-    /// `GET /v1/cluster` of this node.
+    /// Returns this node's response to `GET /v1/cluster`.
     pub async fn membership(&self, id: u64) -> Result<Value> {
         self.expect(id, Call::get("/v1/cluster"), 200).await?.json()
     }
 
-    /// Waits until every node says that the cluster has this version. A new cluster begins with the oldest
-    /// one and rises by itself a moment later, which is a change of the store like any other.
+    /// Waits until every node reports this cluster version. A new cluster starts at the oldest version and upgrades
+    /// itself shortly afterwards, which is a write to the store like any other.
     pub async fn wait_version(&self, version: u64) -> Result<()> {
         eventually("the cluster has the version", CHANGE_TIMEOUT, async || {
             for id in self.ids() {
@@ -204,15 +202,14 @@ impl Cluster {
         .await
     }
 
-    /// Asks the cluster to remove the node. Answers with the last answer: the caller judges it.
+    /// Asks node `via` to remove node `id`, and returns the response without checking it.
     pub async fn ask_remove(&self, via: u64, id: u64) -> Result<Answer, NoAnswer> {
         let call = Call::new(Method::DELETE, format!("/v1/cluster/nodes/{id}")).timeout(CHANGE_TIMEOUT);
         self.send(via, call).await
     }
 
-    /// Removes a node and waits until its process has ended by itself and said why. Asks another
-    /// node, and asks again where the answer is that nobody leads now, that the change before it is not over,
-    /// or that the outcome is unknown.
+    /// Removes a node through another node, waits until its process exits, and checks that it logged the reason.
+    /// Retries if there is no leader, if the previous change is still in progress, or if the outcome is unknown.
     pub async fn remove(&self, id: u64) -> Result<()> {
         let others = self.others(id);
         let mut turn = 0;
@@ -220,8 +217,8 @@ impl Cluster {
             turn += 1;
             match self.ask_remove(others[turn % others.len()], id).await {
                 Ok(answer) if matches!(answer.status, 503 | 504) => Err(answer.to_string()),
-                // The change before it ends a moment after its effect is seen. A leader hands leadership over first, which
-                // may take longer than it waits.
+                // The previous change finishes shortly after its effect becomes visible. Also, a leader that is being
+                // removed first transfers leadership, and that may time out.
                 Ok(answer)
                     if ["under way", "leadership"]
                         .iter()
@@ -234,7 +231,7 @@ impl Cluster {
             }
         });
         let answer = answer.await?;
-        // Asked again after an unknown outcome, it may be gone.
+        // After a retry, 404 means that an earlier attempt of unknown outcome has removed the node.
         ensure!(
             answer.status == 204 || (turn > 1 && answer.status == 404),
             "node {id} is not removed: {answer}"
@@ -253,17 +250,17 @@ impl Cluster {
         Ok(())
     }
 
-    /// From now on the node is no part of the cluster for the test. It is killed if it runs.
+    /// Drops the node from the test's list of nodes, and kills it if it is running.
     pub fn forget(&self, id: u64) {
         let mut roster = self.write_roster();
         let node = roster.nodes.remove(&id).expect("the test names a node of the cluster");
-        // It may have ended already.
+        // The process may have exited already.
         let _ = node.process().signal(nix::sys::signal::Signal::SIGKILL);
         roster.gone.push((id, node));
     }
 
-    /// Hands leadership over, to this node or to anyone, and answers with the new leader. Asks again if the node did not take
-    /// over in the time that the old leader waits for it.
+    /// Transfers leadership to node `to`, or to any node if `None`, and returns the new leader. Retries if the transfer
+    /// times out on the old leader.
     pub async fn transfer(&self, via: u64, to: Option<u64>) -> Result<u64> {
         let body = to.map_or(json!({}), |to| json!({ "to": to }));
         let answer = eventually("leadership is handed over", CHANGE_TIMEOUT, async || {
@@ -278,20 +275,20 @@ impl Cluster {
         leader.with_context(|| format!("no leader: {answer}"))
     }
 
-    /// Has the node take a snapshot and purge the log that it covers; does not wait for it.
+    /// Asks the node to take a snapshot and purge the log that it covers. Does not wait for completion.
     pub async fn take_snapshot(&self, id: u64) -> Result<()> {
         self.expect(id, Call::post("/v1/cluster/snapshot", &json!({})), 202)
             .await?;
         Ok(())
     }
 
-    /// `GET /v1/cluster/verify`, which has every node hash its state after one entry.
+    /// Calls `GET /v1/cluster/verify`, which makes every node hash its state at the same log entry.
     pub async fn compare(&self, via: u64) -> Result<Value> {
         let call = Call::get("/v1/cluster/verify").timeout(CHANGE_TIMEOUT);
         self.expect(via, call, 200).await?.json()
     }
 
-    /// Has every node hash its state after one entry, and insists that all of them are equal.
+    /// Makes every node hash its state at the same log entry, and fails unless all hashes are equal.
     pub async fn verify(&self) -> Result<()> {
         let ids = self.ids();
         let via = *ids.first().context("a cluster has nodes")?;
@@ -309,7 +306,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// A node that is no part of the cluster any more, with its directory and its flags.
+    /// Returns a node that has left the cluster, for access to its directory and flags.
     pub fn gone(&self, id: u64) -> Arc<Node> {
         let roster = self.roster();
         let node = roster
@@ -317,18 +314,19 @@ impl Cluster {
             .iter()
             .find(|(old, _)| *old == id)
             .map(|(_, node)| node.clone());
-        node.unwrap_or_else(|| panic!("the test names node {id}, which is not gone"))
+        node.unwrap_or_else(|| panic!("the test names node {id}, which has not left the cluster"))
     }
 }
 
-/// Whether the node is on its way into the cluster: it votes already while its last step is committed.
+/// Returns whether a membership change for this node is still in progress. A joining node is already listed as a voter
+/// while its last step is being committed.
 pub(crate) fn is_under_way(members: &Value, id: u64) -> bool {
     let changes = members["changes"].as_array().map(Vec::as_slice).unwrap_or_default();
     let mut of_node = changes.iter().filter(|change| change["node"] == id);
     of_node.any(|change| !matches!(change["step"].as_str(), Some("done" | "failed")))
 }
 
-/// The node with this id in an answer of `/v1/cluster`.
+/// Returns the node with this id from a response of `/v1/cluster`.
 pub fn node_of(members: &Value, id: u64) -> Option<&Value> {
     members["nodes"].as_array()?.iter().find(|node| node["id"] == id)
 }

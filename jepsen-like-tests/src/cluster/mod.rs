@@ -1,7 +1,7 @@
-//! A cluster of real `quorate serve` processes on loopback, and everything that a test may do to it.
+//! A cluster of real `quorate serve` processes on loopback, with the operations that tests perform on it.
 //!
-//! Each cluster has a temporary folder and loopback addresses of its own. All that it starts is
-//! gone when it is dropped, also when the test panics; then the ends of the nodes' logs are shown.
+//! Each cluster has its own temporary folder and loopback addresses. Dropping it stops everything that it started. If
+//! the test panicked, it also prints the end of each node's log.
 
 mod addresses;
 mod binary;
@@ -59,24 +59,24 @@ use crate::http::{Answer, Call, Http, NoAnswer};
 use crate::nemesis::Book;
 use crate::wait::{Patience, eventually};
 
-/// From the start of the processes until all are ready. Generous: machines that test are busy.
+/// The time-out from starting the processes until all are ready. It is generous because test machines are busy.
 pub const READY_TIMEOUT: Duration = Duration::from_secs(30);
-/// From a fault until the cluster has settled on a leader again.
+/// The time-out from a fault until the cluster has a leader again.
 pub const LEADER_TIMEOUT: Duration = Duration::from_secs(20);
-/// From SIGKILL until the process is gone; a write to disk in progress is waited for by the kernel.
+/// The time-out from SIGKILL until the process is gone. The kernel first finishes any disk write in progress.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
-/// One question about leader or readiness.
+/// The time-out for one request that probes leadership or readiness.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
-/// Each node's disk in an isolated cluster: four times the product's low-water mark of free space.
+/// The size of each node's disk in an isolated cluster: four times the product's minimum of free space.
 const DISK_BYTES: u64 = 1 << 30;
-/// Where an isolated cluster keeps its other files, above all the logs of its nodes.
+/// The size of the disk for an isolated cluster's other files, mainly the nodes' logs.
 const WORK_DISK_BYTES: u64 = 16 << 30;
 /// When this variable is set, a failed test leaves data directories and logs behind.
 const KEEP: &str = "QUORATE_TEST_KEEP";
 /// How much of each node's log is shown when a test fails.
 const TAIL_BYTES: u64 = 4 << 10;
 
-/// What a cluster is to be like. Starts as three nodes with the product's own settings.
+/// The options for starting a cluster. The default is three nodes with the product's default settings.
 #[derive(Debug)]
 pub struct Options {
     nodes: u64,
@@ -95,7 +95,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// Three or five, numbered from 1.
+    /// Sets the number of nodes, usually three or five. They are numbered from 1.
     pub fn nodes(mut self, nodes: u64) -> Self {
         self.nodes = nodes;
         self
@@ -107,7 +107,7 @@ impl Options {
         self
     }
 
-    /// Further arguments for every `quorate serve`. `{id}` stands for its id.
+    /// Adds arguments to every `quorate serve`. `{id}` is replaced with the node's id.
     pub fn serve_args(mut self, args: &[&str]) -> Self {
         self.serve_args.extend(args.iter().map(|arg| (*arg).to_owned()));
         self
@@ -119,47 +119,47 @@ impl Options {
         self
     }
 
-    /// Every node's directory lies on a disk of its own of this size, that of the same number.
+    /// Puts each node's data directory on the small disk with the same number.
     pub fn small_disks(mut self, disks: SmallDisks) -> Self {
         self.disks = Some(disks);
         self
     }
 
-    /// The nodes know each other by name, so that [`Cluster::set_name_server`] can break that. With TLS they do not:
-    /// their certificates have only addresses.
+    /// Makes the nodes address each other by host name, so that [`Cluster::set_name_server`] can break name resolution.
+    /// Has no effect with TLS, because the certificates contain only IP addresses.
     pub fn named_peers(mut self) -> Self {
         self.named_peers = true;
         self
     }
 
-    /// This node's wall clock is off.
+    /// Offsets this node's wall clock.
     pub fn wrong_clock(mut self, id: u64, clock: WrongClock) -> Self {
         self.clocks.insert(id, clock);
         self
     }
 
-    /// Puts each node on a machine of its own, as far as the kernel can make one: an address that only it has,
-    /// with links that break and packets that get lost, and a disk that can lose power, hang and fill up.
+    /// Simulates a separate machine for each node. The node gets its own network namespace, where links can break and
+    /// packets can be lost, and its own disk, which can lose power, hang and fill up.
     pub fn isolated(mut self, isolation: Isolation) -> Self {
         self.isolation = Some(isolation);
         self.links = true;
         self
     }
 
-    /// Puts libraries between the nodes and the system, where they are installed, so that clocks can be moved
-    /// and syncs fail while the nodes run.
+    /// Preloads libfaketime and libfiu, if installed, so that tests can change clocks and fail syncs while the nodes
+    /// run.
     pub fn levers(mut self) -> Self {
         self.levers = true;
         self
     }
 
-    /// Runs this program, not the one of this build. It is looked up at each start of a node.
+    /// Runs this program instead of the one from this build. The path is resolved again each time a node starts.
     pub fn binary(mut self, binary: &Path) -> Self {
         self.binary = Some(binary.to_owned());
         self
     }
 
-    /// Each node begins with a copy of the directory `node-ID` in this folder.
+    /// Starts each node with a copy of the directory `node-ID` in this folder.
     pub fn data(mut self, folder: &Path) -> Self {
         self.data = Some(folder.to_owned());
         self
@@ -177,8 +177,8 @@ impl Options {
         self
     }
 
-    /// All that faults need: [`Options::isolated`] where that is permitted, else [`Options::breakable_links`],
-    /// and [`Options::levers`].
+    /// Enables everything that faults need: [`Options::levers`], plus [`Options::isolated`] if `isolation` is given, or
+    /// [`Options::breakable_links`] if not.
     pub fn for_faults(self, isolation: Option<Isolation>) -> Self {
         match isolation {
             Some(isolation) => self.isolated(isolation).levers(),
@@ -211,7 +211,7 @@ impl Options {
         folder.prefix("quorate-torture-");
         let mut serve_args = self.serve_args;
         if namespaces.is_some() {
-            // Nobody but this run is in its network.
+            // This is safe, because only this run can reach the isolated network.
             serve_args.push("--insecure-listen".to_owned());
         }
         if self.receiver {
@@ -279,19 +279,19 @@ impl Options {
 /// One node of a cluster, running or not.
 #[derive(Debug)]
 pub struct Node {
-    /// Whose addresses of the block it has: its own id's, unless it took over those of another.
+    /// The node's slot in the address block. It equals the node's id, unless the node reuses another slot.
     slot: u64,
     address: SocketAddr,
     url: String,
     data: PathBuf,
     process: Process,
     levers: Option<Levers>,
-    /// Ends after the process.
+    /// Declared after `process`, so that it is dropped after it.
     disk: Option<LoopDisk>,
 }
 
 impl Node {
-    /// Where clients reach it.
+    /// Returns the node's client address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
@@ -309,12 +309,12 @@ impl Node {
     }
 }
 
-/// Under one lock, so that a node that leaves is always in one of the two.
+/// The current and former nodes. They share one lock, so that a leaving node is always in one of the two lists.
 #[derive(Debug, Default)]
 struct Roster {
-    /// Who clients and the checker ask.
+    /// The current nodes, which clients and checkers use.
     nodes: BTreeMap<u64, Arc<Node>>,
-    /// Nodes that are no part of the cluster any more, for the end of their logs.
+    /// The nodes that have left the cluster. They are kept so that their logs can be shown.
     gone: Vec<(u64, Arc<Node>)>,
 }
 
@@ -325,11 +325,10 @@ impl Roster {
     }
 }
 
-// The order of the fields is the order of their end: first the processes, then the proxies, then
-// the folder and the disks.
+// Fields are dropped in the order of declaration: first the processes, then the proxies, then the folder and the disks.
 #[derive(Debug)]
 pub struct Cluster {
-    /// Held to look up or to put in, never across an await.
+    /// The lock is held only briefly, never across an await.
     roster: RwLock<Roster>,
     network: Option<Network>,
     namespaces: Option<Namespaces>,
@@ -339,19 +338,19 @@ pub struct Cluster {
     environment: Vec<String>,
     http: Http,
     binary: PathBuf,
-    /// None: nothing is encrypted.
+    /// `None` if TLS is off.
     certificates: Option<Certificates>,
     folder: TempDir,
-    /// On which the folder lies, in an isolated cluster.
+    /// The disk that holds `folder` in an isolated cluster.
     _work_disk: Option<LoopDisk>,
     disks: Option<SmallDisks>,
     clocks: BTreeMap<u64, WrongClock>,
     levers: bool,
-    /// None: the nodes know each other by address.
+    /// `None` if the nodes address each other by IP address.
     names: Option<Names>,
-    /// What is broken, for those who break things at the same time.
+    /// The record of active faults, which coordinates concurrent fault injectors.
     pub(crate) book: Book,
-    /// The thread that started it: that of the test.
+    /// The test's thread, which started the cluster.
     test: ThreadId,
 }
 
@@ -374,7 +373,7 @@ impl Cluster {
         }
     }
 
-    /// Where clients reach the node that listens there.
+    /// Returns the URL for this client address.
     fn url_at(&self, client: SocketAddr) -> String {
         match &self.certificates {
             Some(_) => format!("https://{client}"),
@@ -382,7 +381,7 @@ impl Cluster {
         }
     }
 
-    /// A node on the addresses of `slot`, with these arguments besides those of all; not started.
+    /// Creates a node on the addresses of `slot`, with `args` in addition to the common arguments. Does not start it.
     fn make_node(&self, id: u64, slot: u64, args: &[String]) -> Result<()> {
         let disk = match &self.namespaces {
             Some(_) => Some(LoopDisk::create(
@@ -451,7 +450,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Where the other nodes find one with the addresses of `slot`.
+    /// Returns the address at which peers reach the node in `slot`.
     fn peer_address(&self, slot: u64) -> String {
         let address = match &self.network {
             Some(_) => self.block.front(slot),
@@ -463,7 +462,7 @@ impl Cluster {
         }
     }
 
-    /// Puts a proxy before the node, if links are to be breakable.
+    /// Puts a proxy in front of the node, if links are breakable.
     async fn link(&self, id: u64, slot: u64) -> Result<()> {
         match (&self.network, &self.namespaces) {
             (Some(network), Some(namespaces)) => {
@@ -486,39 +485,39 @@ impl Cluster {
         self.roster.write().expect("no holder of this lock panics")
     }
 
-    /// The nodes of the cluster, running or not.
+    /// Returns the ids of the cluster's nodes, running or not.
     pub fn ids(&self) -> Vec<u64> {
         self.roster().nodes.keys().copied().collect()
     }
 
-    /// All nodes but this one.
+    /// Returns the ids of all nodes except this one.
     pub fn others(&self, id: u64) -> Vec<u64> {
         self.ids().into_iter().filter(|other| *other != id).collect()
     }
 
     pub fn node(&self, id: u64) -> Arc<Node> {
         let node = self.roster().nodes.get(&id).cloned();
-        node.unwrap_or_else(|| panic!("the test names node {id}, which is not of the cluster"))
+        node.unwrap_or_else(|| panic!("the test names node {id}, which is not in the cluster"))
     }
 
-    /// None: it has ceased to be of the cluster.
+    /// Returns the node, or `None` if it is not in the cluster.
     pub(crate) fn find(&self, id: u64) -> Option<Arc<Node>> {
         self.roster().nodes.get(&id).cloned()
     }
 
-    /// A node that is or was of the cluster.
+    /// Returns a current or former node of the cluster.
     fn known(&self, id: u64) -> Arc<Node> {
         let node = self.roster().all().into_iter().find(|(known, _)| *known == id);
         node.map(|(_, node)| node)
-            .unwrap_or_else(|| panic!("the test names node {id}, which never was"))
+            .unwrap_or_else(|| panic!("the test names node {id}, which was never in the cluster"))
     }
 
-    /// Where the node answers, also if it has just left the cluster.
+    /// Returns the node's client URL, even if the node has left the cluster.
     pub(crate) fn url(&self, id: u64) -> String {
         self.known(id).url()
     }
 
-    /// The links between the nodes. The cluster must have been started with breakable ones.
+    /// Returns the links between the nodes. The cluster must have been started with breakable links.
     pub fn network(&self) -> &Network {
         self.network
             .as_ref()
@@ -529,35 +528,35 @@ impl Cluster {
         &self.http
     }
 
-    /// Where the nodes can reach this process.
+    /// Returns the address at which the nodes can reach this process.
     pub fn receiver_address(&self) -> IpAddr {
         receiver_address(self.namespaces.as_ref())
     }
 
-    /// A place for a test's own files, gone with the cluster.
+    /// Returns a folder for the test's own files. It is deleted with the cluster.
     pub fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Sends the call to this node, whatever its state; also to where one was that is gone.
+    /// Sends the call to this node's address, even if the node is down or has left the cluster.
     pub async fn send(&self, id: u64, call: Call) -> Result<Answer, NoAnswer> {
         self.http.send(&self.known(id).url(), call).await
     }
 
-    /// Sends the call and insists on the status.
+    /// Sends the call and fails unless the response has this status.
     pub async fn expect(&self, id: u64, call: Call, status: u16) -> Result<Answer> {
         let asked = format!("{} {} on node {id}", call.method, call.path);
         let answer = self.send(id, call).await.with_context(|| asked.clone())?;
         answer.expect_status(status).with_context(|| asked)
     }
 
-    /// `quorate ARGS --endpoints` all nodes.
+    /// Builds the command `quorate ARGS --endpoints URLS` with the URLs of all nodes.
     pub fn cli(&self, args: &[&str]) -> tokio::process::Command {
         let endpoints = self.endpoints();
         self.bare_cli(&[args, &["--endpoints", &endpoints]].concat())
     }
 
-    /// `quorate ARGS` and nothing else.
+    /// Builds the command `quorate ARGS`, without `--endpoints`.
     pub fn bare_cli(&self, args: &[&str]) -> tokio::process::Command {
         let mut command = cli::command(&self.binary, args);
         if let Some(certificates) = &self.certificates {
@@ -575,7 +574,7 @@ impl Cluster {
         self.ids().into_iter().try_for_each(|id| self.restart(id))
     }
 
-    /// Starts an ended node again, over what its data directory holds. Does not wait for it.
+    /// Starts a stopped node on its existing data directory. Does not wait for it.
     pub fn restart(&self, id: u64) -> Result<()> {
         let node = self.node(id);
         node.process.start()?;
@@ -584,12 +583,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// kill -9; returns when the process is gone.
+    /// Sends SIGKILL to the node and waits until its process is gone.
     pub async fn kill(&self, id: u64) -> Result<()> {
         self.kill_together(&[id]).await
     }
 
-    /// kill -9 to all of them before any is waited for.
+    /// Sends SIGKILL to all these nodes, then waits until their processes are gone.
     pub async fn kill_together(&self, ids: &[u64]) -> Result<()> {
         for id in ids {
             self.node(*id).process.signal(Signal::SIGKILL)?;
@@ -600,18 +599,18 @@ impl Cluster {
         Ok(())
     }
 
-    /// SIGTERM; returns how the process ended.
+    /// Sends SIGTERM to the node and returns its exit status.
     pub async fn terminate(&self, id: u64, within: Duration) -> Result<ExitStatus> {
         self.node(id).process.signal(Signal::SIGTERM)?;
         self.node(id).process.wait_end(within).await
     }
 
-    /// SIGSTOP: the process keeps its sockets and does nothing.
+    /// Sends SIGSTOP to the node. The process stops running but keeps its sockets open.
     pub fn pause(&self, id: u64) -> Result<()> {
         self.node(id).process.signal(Signal::SIGSTOP)
     }
 
-    /// SIGCONT.
+    /// Sends SIGCONT to the node.
     pub fn resume(&self, id: u64) -> Result<()> {
         self.node(id).process.signal(Signal::SIGCONT)
     }
@@ -620,12 +619,12 @@ impl Cluster {
         self.wait_ready(&self.ids()).await
     }
 
-    /// Waits until each of them answers 200 to `/readyz`; fails at once when a process has ended.
+    /// Waits until each of these nodes responds to `/readyz` with 200. Fails immediately if one of them exits.
     pub async fn wait_ready(&self, ids: &[u64]) -> Result<()> {
         let each = ids.iter().map(|id| async move {
             let waited = eventually("the node is ready", READY_TIMEOUT, async || self.is_ready(*id).await);
             let node = self.node(*id);
-            // A node that has ended will not become ready: say so without waiting.
+            // A node that has exited will never become ready, so fail without waiting for the time-out.
             tokio::select! {
                 ready = waited => ready.with_context(|| format!("node {id}")),
                 ended = node.process.wait_end(READY_TIMEOUT * 2) => {
@@ -653,13 +652,13 @@ impl Cluster {
         }
     }
 
-    /// Waits for a leader among all nodes that run.
+    /// Waits until one of the running nodes is leader, and returns its id.
     pub async fn leader(&self) -> Result<u64> {
         self.leader_among(&self.ids()).await
     }
 
-    /// Waits until one of these nodes says that it leads and holds the greatest term of them all:
-    /// one that was cut off or paused may still believe in itself.
+    /// Waits until one of these nodes claims to be leader and has the highest term among them. The term matters because
+    /// a partitioned or paused node may still believe that it is leader.
     pub async fn leader_among(&self, ids: &[u64]) -> Result<u64> {
         let patience = Patience::new("one of the nodes leads", LEADER_TIMEOUT);
         loop {
@@ -673,7 +672,7 @@ impl Cluster {
         }
     }
 
-    /// Term, whether it says that it leads, and node, of those of these that answer.
+    /// Returns (term, claims to be leader, node id) for each of these nodes that responds.
     pub(crate) async fn claims(&self, ids: &[u64]) -> Result<Vec<(u64, bool, u64)>, String> {
         let probes: Vec<_> = ids.iter().map(|id| self.probe(*id, "/leader")).collect();
         let mut claims = Vec::new();
@@ -688,15 +687,16 @@ impl Cluster {
         Ok(claims)
     }
 
-    /// Waits until a node other than `old` leads.
+    /// Waits until a node other than `old` is leader, and returns its id.
     pub async fn leader_after(&self, old: u64) -> Result<u64> {
         self.leader_among(&self.others(old)).await
     }
 
-    /// Writes until one write is committed: the cluster works. It leaves one message, `probe`. Answers with the position.
+    /// Retries sending one message, `probe`, until it is committed, which shows that the cluster works. Returns the
+    /// position of the write.
     pub async fn wait_writable(&self, id: u64, room: &str) -> Result<String> {
         let path = format!("/v1/rooms/{}/messages", crate::http::encoded(room));
-        // A try whose outcome is unknown may have been taken.
+        // The client id prevents a duplicate if an attempt of unknown outcome was applied.
         let client_id = format!("{:016x}", rand::random::<u64>());
         let probe = Call::post(&path, &serde_json::json!({ "text": "probe", "client_id": client_id }));
         let answer = eventually("a write is committed", LEADER_TIMEOUT, async || {
@@ -709,20 +709,20 @@ impl Cluster {
         answer.await?.position()
     }
 
-    /// Makes a public room.
+    /// Creates a public room.
     pub async fn create_room(&self, id: u64, room: &str) -> Result<Answer> {
         let body = serde_json::json!({ "room": room, "kind": "public" });
         self.expect(id, Call::post("/v1/rooms", &body), 201).await
     }
 
-    /// Makes a user.
+    /// Creates a user.
     pub async fn create_user(&self, id: u64, user: &str) -> Result<Answer> {
         self.expect(id, Call::post("/v1/users", &serde_json::json!({ "user": user })), 201)
             .await
     }
 
-    /// One sample of a metric with these labels, as they stand in the exposition, for example
-    /// `quorate_is_leader` or `quorate_peer_appends_in_flight_max{peer="2"}`.
+    /// Returns the value of one metric sample. `sample` is the name and labels exactly as `/metrics` prints them, for
+    /// example `quorate_is_leader` or `quorate_peer_appends_in_flight_max{peer="2"}`.
     pub async fn metric(&self, id: u64, sample: &str) -> Result<f64> {
         let answer = self.expect(id, Call::get("/metrics"), 200).await?;
         let text = String::from_utf8(answer.body)?;
@@ -733,7 +733,7 @@ impl Cluster {
         Ok(value.trim().parse()?)
     }
 
-    /// Empties the data directory of an ended node.
+    /// Empties the data directory of a stopped node.
     pub fn wipe(&self, id: u64) -> Result<()> {
         let node = self.node(id);
         ensure!(!node.process.runs(), "node {id} still runs");

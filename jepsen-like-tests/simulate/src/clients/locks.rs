@@ -1,4 +1,5 @@
-//! Locks taken, renewed, given back or left to expire, and a resource outside that they guard.
+//! The lock client. It acquires, renews and releases locks or lets them expire, and writes to an external resource that
+//! the locks guard.
 
 use std::time::Duration;
 
@@ -21,9 +22,10 @@ use crate::node::{Core, lock};
 const LOCKS: [&str; 2] = ["deploy", "leader"];
 const TTL_MS: std::ops::Range<u64> = 200..2000;
 const WAIT_MS_MAX: u64 = 1500;
-/// While it waits for a lock, a client looks this often.
+/// How often a client polls while it waits for a lock.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-/// A wait that is over is decided by the leader, once there is one, and then known at this node.
+/// Extra time after a wait has expired. A leader may have to be elected, then decides the wait, and this node has to
+/// apply that decision.
 const DECIDED_WITHIN: Duration = Duration::from_secs(5);
 
 pub(super) async fn step(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
@@ -38,7 +40,7 @@ pub(super) async fn step(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
     let Some(token) = acquire(stage, core, name, ttl_ms, wait_ms, waiter).await else {
         return;
     };
-    // Some hold it for longer than they may, and do not know.
+    // Some clients keep using the lock after it has expired, without noticing.
     for _ in 0..dice.random_range(0..4) {
         tokio::time::sleep(Duration::from_millis(dice.random_range(1..ttl_ms))).await;
         write_outside(stage, core, name, token);
@@ -92,12 +94,12 @@ async fn acquire(stage: &Stage, core: &Core, name: &str, ttl_ms: u64, wait_ms: u
             expires_in_ms,
         }),
         Ok(Response::LockWaiting(LockWaiting { lock, since })) => match wait(stage, core, lock, since, wait_ms).await {
-            // Unknown: nobody says how it ended.
+            // The outcome is unknown, so the operation stays open in the history.
             Err(Undecided) => return None,
             Ok(granted) => granted,
         },
         Ok(other) => {
-            stage.violation(format!("a lock was answered by {other:?}"));
+            stage.violation(format!("unexpected response to a lock request: {other:?}"));
             None
         }
         Err(refused) if refused.code == Code::LockHeld => None,
@@ -118,10 +120,10 @@ async fn acquire(stage: &Stage, core: &Core, name: &str, ttl_ms: u64, wait_ms: u
     }
 }
 
-/// The node did not say how a wait ended.
+/// The node did not report the outcome of a wait in time.
 struct Undecided;
 
-/// Until the wait is decided, as the node knows it.
+/// Polls this node until the wait is decided. Returns `None` if the wait ended without a grant.
 async fn wait(
     stage: &Stage,
     core: &Core,
@@ -132,7 +134,8 @@ async fn wait(
     let patience = Duration::from_millis(wait_ms) + DECIDED_WITHIN;
     let end = Instant::now() + patience;
     while Instant::now() < end {
-        // As a handler does: what the node has not applied yet it takes for over.
+        // Wait until the node has applied the request, as the HTTP handler does. Otherwise the node would report the
+        // wait as over.
         if core.applied.borrow().revision < since {
             tokio::time::sleep(LOOK_EVERY).await;
             continue;
@@ -191,7 +194,7 @@ async fn release(stage: &Stage, core: &Core, name: &str, token: u64) {
     }
 }
 
-/// The resource that the lock guards takes no token that is smaller than one it has seen.
+/// Writes to the resource that the lock guards. The resource rejects a token smaller than the largest it has seen.
 fn write_outside(stage: &Stage, core: &Core, name: &'static str, token: u64) {
     let operation = stage.begin(FENCE, entry(core, name, json!(Under { token, ttl_ms: None })));
     let mut fences = lock(&stage.fences);

@@ -1,5 +1,5 @@
-//! What the clients of a simulated node do, and the history of it. They ask the node as the HTTP interface does,
-//! by its `Replica`. Their histories have the shapes that torture's checkers know.
+//! The clients of a simulated node. They call the node through `Replica`, as the HTTP API does, and record their
+//! operations in the format that the checkers of `quorate_torture` read.
 
 mod locks;
 mod rooms;
@@ -21,12 +21,12 @@ pub(crate) use self::stage::Stage;
 pub(crate) use self::streams::ROOM as STREAM_ROOM;
 use crate::node::Core;
 
-/// Between two operations of a client, at most.
+/// The longest pause between two operations of a client.
 const THINK_MS_MAX: u64 = 40;
-/// After it a write is given up with an unknown outcome, or known not to have happened.
+/// The time-out of a read or write. A write that times out may or may not have been applied.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// One client, as long as its node runs and the stage is not stopped. What it does follows from its number.
+/// Runs one client until its node crashes or the clients are stopped. `number` selects the workload.
 pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut dice: ChaCha8Rng, number: u64) {
     if number == 0 {
         make_rooms(&stage, &core).await;
@@ -41,10 +41,10 @@ pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut dice: ChaCha8Rng, nu
     }
 }
 
-/// Of each kind at least one: the numbers of a node's clients.
+/// The number of clients on each node, enough to run every workload at least once.
 pub(crate) const CLIENTS: u64 = 4;
 
-/// Whoever is first makes them.
+/// Creates the rooms. Every node tries this, and only the first attempt has an effect.
 async fn make_rooms(stage: &Stage, core: &Core) {
     for room in ROOMS.into_iter().chain([STREAM_ROOM]) {
         let command = Command::CreateRoom(CreateRoom {

@@ -1,4 +1,4 @@
-//! Messages sent, sent again and read.
+//! The room client. It sends messages, retries sends and reads rooms.
 
 use quorate_api::replica::Level;
 use quorate_state_machine::apply::{Response, Sent};
@@ -17,15 +17,15 @@ use crate::node::{Core, lock};
 
 pub(crate) const ROOMS: [&str; 2] = ["general", "random"];
 const PAGE: u32 = 20;
-/// Of a page when a room is read whole; the most that a query gives.
+/// The page size for reading a whole room. This is the largest that a query allows.
 const WHOLE_PAGE: u32 = 500;
-/// Sends that are not known to have happened and wait for somebody to send them again. Beyond it the oldest
-/// stays unknown.
+/// The maximum number of sends of unknown outcome that wait for a retry. When the queue is full, the oldest is dropped
+/// and its outcome stays unknown.
 const UNFINISHED_MAX: usize = 64;
-/// Acknowledged sends that are remembered, to send some of them again.
+/// The maximum number of acknowledged sends that are remembered, so that some can be repeated.
 const ACKNOWLEDGED_MAX: usize = 256;
 
-/// A send that goes on, from whichever node.
+/// A send whose outcome is not known yet. A client on any node may retry it.
 pub(super) struct Unfinished {
     process: Process,
     room: &'static str,
@@ -58,7 +58,7 @@ async fn send_new(stage: &Stage, core: &Core, room: &'static str) {
         ..Entry::default()
     };
     let process = stage.begin(SEND, begun).process;
-    // From here on it goes on, also if this node does not.
+    // Queue the send first, so that another node's client retries it if this node crashes.
     finish_later(stage, Unfinished { process, room, text });
     finish_one(stage, core).await;
 }
@@ -71,7 +71,7 @@ fn finish_later(stage: &Stage, send: Unfinished) {
     unfinished.push_back(send);
 }
 
-/// Sends again what is not known to have happened.
+/// Attempts the most recently queued unfinished send.
 async fn finish_one(stage: &Stage, core: &Core) {
     let taken = lock(&stage.unfinished).pop_back();
     let Some(send) = taken else { return };
@@ -102,18 +102,18 @@ async fn finish_one(stage: &Stage, core: &Core) {
             }
             acknowledged.push_back(Acknowledged { room, text, seq: seq.0 });
         }
-        // The room is not there yet.
+        // The room does not exist yet.
         Ok(Err(_)) => {
             back.not_any_more();
             stage.history.record(process, Kind::Fail, SEND, named(Entry::default()));
         }
-        Ok(Ok(other)) => stage.violation(format!("a send was answered by {other:?}")),
-        // Somebody sends it again.
+        Ok(Ok(other)) => stage.violation(format!("unexpected response to a send: {other:?}")),
+        // Dropping `back` queues the send for a retry.
         Err(_) => {}
     }
 }
 
-/// Gives the send back to those who finish it, also when the node dies meanwhile.
+/// Returns a send to the retry queue when dropped, which also happens if the node crashes.
 struct PutBack<'a> {
     stage: &'a Stage,
     send: Option<Unfinished>,
@@ -133,7 +133,7 @@ impl Drop for PutBack<'_> {
     }
 }
 
-/// Sends what was acknowledged once more: the answer must be the first one.
+/// Repeats an acknowledged send and checks that the original response is replayed.
 async fn send_again(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
     let chosen = {
         let acknowledged = lock(&stage.acknowledged);
@@ -149,7 +149,7 @@ async fn send_again(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
     match outcome.response {
         Ok(Response::Sent(Sent { seq: again, .. })) if again.0 == seq && outcome.replayed => {}
         other => stage.violation(format!(
-            "{text} was acknowledged at seq {seq} of {room}; sent again it is {other:?} (replayed: {})",
+            "{text} was acknowledged at seq {seq} of {room}; repeating it returned {other:?} (replayed: {})",
             outcome.replayed
         )),
     }
@@ -173,7 +173,7 @@ async fn read(stage: &Stage, core: &Core, room: &'static str) {
                 ..Entry::default()
             });
         }
-        // No answer says nothing about the room.
+        // A failed read reveals nothing about the room.
         _ => operation.fail(Entry::default()),
     }
 }
@@ -187,7 +187,8 @@ fn page<'a>(room: &str, from: Page, limit: u32, messages: &'a mut Vec<Message>) 
     }
 }
 
-/// The same message is the same send: half of them by a key of idempotency, half by their client_id.
+/// Makes one attempt at a send. Retries of the same text are deduplicated: by an idempotency key for half of the texts,
+/// by `client_id` for the other half.
 async fn send_once(
     stage: &Stage,
     core: &Core,
@@ -220,7 +221,7 @@ pub(super) fn send(room: &str, text: &str, with_client_id: bool) -> Command {
     })
 }
 
-/// Seqs and texts, as a node's state has them.
+/// Returns the seq and text of every message of the room in a node's state.
 pub(crate) fn whole_room(state: &MemoryState, room: &str) -> Vec<(u64, Option<String>)> {
     let mut all: Vec<(u64, Option<String>)> = Vec::new();
     loop {

@@ -1,4 +1,4 @@
-//! What all clients of a simulation share.
+//! The state that all clients of a simulation share.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -12,16 +12,16 @@ use crate::node::lock;
 pub(crate) struct Stage {
     pub(crate) history: History,
     stopping: AtomicBool,
-    /// Makes every text and every owner of a lock unique.
+    /// A counter that makes every message text and lock owner unique.
     names: AtomicU64,
     writes: AtomicU64,
     reads: AtomicU64,
-    /// All of them held for a look or a change, never across an await.
+    /// This mutex and those below are held only briefly, never across an await.
     pub(super) unfinished: Mutex<VecDeque<Unfinished>>,
     pub(super) acknowledged: Mutex<VecDeque<Acknowledged>>,
-    /// Messages that are followed and whose send was acknowledged, by seq.
+    /// The seqs of the acknowledged sends to the streamed room.
     pub(super) told: Mutex<Vec<u64>>,
-    /// The greatest token that the resource guarded by each lock has seen, and how many writes it took.
+    /// For each lock, the largest token that its guarded resource has seen, and the number of writes it has accepted.
     pub(super) fences: Mutex<BTreeMap<&'static str, (u64, u64)>>,
     violations: Mutex<Vec<String>>,
 }
@@ -50,12 +50,12 @@ impl Stage {
         self.stopping.load(Ordering::Relaxed)
     }
 
-    /// Writes that the cluster has answered: they are committed, though some are refusals.
+    /// Returns the number of committed writes, including refused ones.
     pub(crate) fn writes(&self) -> u64 {
         self.writes.load(Ordering::Relaxed)
     }
 
-    /// Writes and reads that the cluster has answered.
+    /// Returns the number of writes and reads that got a response.
     pub(crate) fn answered(&self) -> u64 {
         self.writes() + self.reads.load(Ordering::Relaxed)
     }
@@ -72,7 +72,7 @@ impl Stage {
         format!("m{}", self.names.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Answers that no checker of histories would see to be wrong.
+    /// Returns the wrong responses that the clients noticed themselves. The history checkers cannot detect these.
     pub(crate) fn violations(&self) -> Vec<String> {
         lock(&self.violations).clone()
     }
@@ -81,7 +81,7 @@ impl Stage {
         lock(&self.violations).push(what);
     }
 
-    /// Notes the beginning of an operation by a client of its own.
+    /// Records the start of an operation under a new client id.
     pub(crate) fn begin(&self, f: &'static str, entry: Entry) -> Operation<'_> {
         let process = self.history.new_client();
         let (key, node) = (entry.key.clone(), entry.node);
@@ -96,7 +96,7 @@ impl Stage {
     }
 }
 
-/// An operation that has begun. One that is dropped without an end has none: its outcome is unknown.
+/// An operation in progress. If it is dropped without `ok` or `fail`, its outcome is unknown in the history.
 pub(crate) struct Operation<'a> {
     stage: &'a Stage,
     pub(super) process: Process,
@@ -110,7 +110,7 @@ impl Operation<'_> {
         self.end(Kind::Ok, entry);
     }
 
-    /// It certainly did not happen.
+    /// Records that the operation certainly had no effect.
     pub(super) fn fail(self, entry: Entry) {
         self.end(Kind::Fail, entry);
     }

@@ -1,4 +1,5 @@
-//! A room that is followed: messages sent and edited, and streams of them that are cut and resumed on any node.
+//! The stream client. It sends and edits messages in one room, and follows that room with streams that it closes and
+//! resumes.
 
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ use super::stage::{Operation, Stage};
 use crate::node::{Core, lock};
 
 pub(crate) const ROOM: &str = "feed";
-/// Changes that a look at the room asks for.
+/// The maximum number of changes that one query asks for.
 const LIMIT: u32 = 16;
 /// How long a connection lasts.
 const LASTS_MS: std::ops::Range<u64> = 50..1500;
@@ -56,15 +57,15 @@ async fn send_one(stage: &Stage, core: &Core) {
             });
             lock(&stage.told).push(seq.0);
         }
-        Ok(Ok(other)) => stage.violation(format!("a send was answered by {other:?}")),
-        // The room is not there yet.
+        Ok(Ok(other)) => stage.violation(format!("unexpected response to a send: {other:?}")),
+        // The room does not exist yet.
         Ok(Err(_)) => operation.fail(Entry::default()),
         Err(_) => {}
     }
 }
 
-/// Edits what is known to be there: who edits a message whose send was never answered leaves nobody who knows what it
-/// said before.
+/// Edits a message whose send was acknowledged. For other messages, the checker would not know the text before the
+/// edit.
 async fn edit_one(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
     let seq = {
         let told = lock(&stage.told);
@@ -93,7 +94,7 @@ async fn edit_one(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
             rev: Some(message.rev.0),
             ..Entry::default()
         }),
-        Ok(Ok(other)) => stage.violation(format!("an edit was answered by {other:?}")),
+        Ok(Ok(other)) => stage.violation(format!("unexpected response to an edit: {other:?}")),
         Ok(Err(_)) => operation.fail(Entry::default()),
         Err(_) => {}
     }
@@ -105,17 +106,17 @@ async fn last_seq(stage: &Stage, core: &Core) -> Option<u64> {
     Some(room.last_seq.0)
 }
 
-/// Where a stream was left.
+/// The point at which a stream stopped.
 #[derive(Debug, Clone, Copy)]
 struct Left {
     position: Position,
-    /// The last message delivered up to there.
+    /// The seq of the last message delivered so far.
     after: u64,
-    /// Of an event; none for a message.
+    /// The revision of the last delivered item. `None` if that item was a message.
     rev: Option<u64>,
 }
 
-/// Follows the room twice: behind some message, then behind the last event that was delivered.
+/// Streams the room twice: first from a random seq, then resuming after the last item that was delivered.
 async fn follow(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
     let Some(last) = last_seq(stage, core).await else {
         return;
@@ -134,7 +135,7 @@ async fn follow(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
     }
 }
 
-/// Notes what it has delivered when it ends, also when its node dies.
+/// One stream. When dropped, it records the delivered frames in the history, even if its node crashed.
 struct Connection<'a> {
     operation: Option<Operation<'a>>,
     frames: Vec<Frame>,
@@ -192,7 +193,7 @@ impl<'a> Connection<'a> {
             cursor = RoomCursor::After(next);
             if !more {
                 self.frames.push(Frame::Bookmark { rev: next.revision.0 });
-                // Watched before the next look, so that nothing is missed in between.
+                // Subscribe before the next query, so that no change is missed in between.
                 let news = news.get_or_insert_with(|| core.watch(Topic::Room(room)));
                 if timeout_at(until, news.changed()).await.is_err() {
                     return left;

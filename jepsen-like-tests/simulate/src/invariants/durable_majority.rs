@@ -4,8 +4,7 @@ use quorate_storage::log::LogId;
 
 use super::{Invariant, Seen, has_majority};
 
-/// An entry is committed once the leader has replicated it on a majority of the servers, and replicated means
-/// on disk: a crash of all of them at once must not take it back.
+/// A committed entry is on the disks of a majority of the servers, so it survives even if all servers crash at once.
 #[derive(Default)]
 pub(super) struct DurableMajority {
     checked: Option<LogId>,
@@ -30,7 +29,7 @@ impl Invariant for DurableMajority {
             .filter(|node| node.keeps(applied))
             .map(|node| node.id)
             .collect();
-        // A change of the membership may have come between its commit and this look.
+        // The membership may have changed since the entry was committed, so accept either configuration.
         let holds = node.configs.iter().any(|config| has_majority(config, &keepers));
         match holds || node.configs.is_empty() {
             true => Ok(()),

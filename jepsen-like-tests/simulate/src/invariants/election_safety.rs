@@ -4,15 +4,14 @@ use quorate_storage::log::Vote;
 
 use super::{Invariant, Seen, has_majority};
 
-/// At most one leader can be elected in a term, because a leader has the votes of a majority, on their disks, and
-/// two majorities share a server that votes once.
+/// At most one leader can be elected in a term. A leader needs durable votes from a majority, any two majorities share
+/// a server, and that server votes only once.
 ///
-/// openraft numbers leaderships by term and leader together, so that "a term" is such a pair and a server may go
-/// on from one to a greater one. What can be seen of the election of a leader: a majority keeps its vote on disk,
-/// or a greater one that came later.
+/// In openraft, the pair of term and leader id plays the role of Raft's term, and a server may move its vote to a
+/// greater pair. So this checks that a majority has the leader's vote, or a greater one, on disk.
 #[derive(Default)]
 pub(super) struct ElectionSafety {
-    /// Leaders by term and id that were looked at.
+    /// The leaders that have been checked, as (term, node id).
     elected: BTreeSet<(u64, u64)>,
 }
 

@@ -19,7 +19,7 @@ impl Invariant for LeaderAppendOnly {
                 Some(term) => self.led.insert(node.id, term),
                 None => self.led.remove(&node.id),
             };
-            // A crash takes what was not synced.
+            // Skip a node that has restarted, because a crash loses unsynced entries.
             let led_on = !node.is_new && node.leads.is_some() && before == node.leads;
             if let Some(gone) = node.truncated.last().filter(|_| led_on) {
                 return Err(format!(

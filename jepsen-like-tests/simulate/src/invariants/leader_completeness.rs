@@ -8,7 +8,7 @@ use super::{Invariant, Seen};
 /// all higher-numbered terms.
 #[derive(Default)]
 pub(super) struct LeaderCompleteness {
-    /// The last entry that anybody has applied.
+    /// The last entry that any node has applied.
     committed: Option<LogId>,
     leaders: BTreeSet<(u64, u64)>,
 }

@@ -7,11 +7,11 @@ use super::{Invariant, Seen};
 /// If two logs contain an entry with the same index and term, then the logs are identical in all entries up
 /// through the given index.
 ///
-/// It is enough that each entry has one predecessor, wherever it lies.
+/// It is enough to check that each entry has the same predecessor in every log.
 #[derive(Default)]
 pub(super) struct LogMatching {
     predecessors: BTreeMap<LogId, LogId>,
-    /// Up to where each node's log was looked at, and with which entry there.
+    /// The last checked entry of each node's log.
     looked: BTreeMap<u64, LogId>,
 }
 

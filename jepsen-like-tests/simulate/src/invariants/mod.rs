@@ -1,5 +1,5 @@
-//! Raft's invariants, looked at after every step of a simulation: one property a file, with its section in the
-//! paper ("In Search of an Understandable Consensus Algorithm", extended version).
+//! Raft's invariants, checked after every step of a simulation. Each file holds one property and names its section in
+//! the paper ("In Search of an Understandable Consensus Algorithm", extended version).
 
 mod durable_majority;
 mod election_safety;
@@ -19,27 +19,27 @@ use quorate_storage::state::{MemoryState, StateStore};
 use crate::disk::Disk;
 use crate::node::Node;
 
-/// What is seen of one node, running or not.
+/// The observed state of one node, running or not.
 pub(crate) struct Seen {
     pub(crate) id: u64,
-    /// The term in which it says that it leads.
+    /// The term in which the node claims to be leader. `None` if it makes no such claim.
     pub(crate) leads: Option<u64>,
     pub(crate) log: LogState,
     pub(crate) durable: LogState,
     pub(crate) applied: Option<LogId>,
-    /// Majorities that it may go by: each a joint configuration, that is one set of voters or two.
+    /// The node's latest and committed configurations. Each is one set of voters, or two during a joint consensus.
     pub(crate) configs: Vec<Vec<BTreeSet<u64>>>,
     pub(crate) disk: Disk,
-    /// Entries of its log by index, as far as they were there at some step and are not purged.
+    /// The ids of the entries in the node's log, by index, without purged entries.
     pub(crate) ids: BTreeMap<u64, LogId>,
-    /// What went from the log's end since the last step.
+    /// The entries that were removed from the end of the log since the last step.
     pub(crate) truncated: Vec<LogId>,
-    /// It was not running, or another process was, at the last step.
+    /// Whether the node has started or restarted since the last step.
     pub(crate) is_new: bool,
 }
 
 impl Seen {
-    /// Whether a crash of this node now would leave the entry, or what it has become.
+    /// Returns whether the entry would survive a crash of this node, either in the log or as part of the state.
     pub(crate) fn keeps(&self, id: LogId) -> bool {
         let covered = |upto: Option<LogId>| upto.is_some_and(|upto| upto.index >= id.index);
         self.disk.log.durable_id(id.index) == Some(id)
@@ -54,7 +54,7 @@ impl Seen {
 
 /// A property that must hold after every step.
 pub(crate) trait Invariant {
-    /// With the section of the paper.
+    /// Returns the name of the property and its section in the paper.
     fn name(&self) -> &'static str;
     fn check(&mut self, nodes: &[Seen]) -> Result<(), String>;
 }
@@ -72,14 +72,14 @@ fn all() -> Vec<Box<dyn Invariant>> {
     ]
 }
 
-/// Of each half of a joint configuration.
+/// Returns whether `nodes` contains a majority of every voter set of the configuration.
 fn has_majority(config: &[BTreeSet<u64>], nodes: &BTreeSet<u64>) -> bool {
     config
         .iter()
         .all(|voters| 2 * voters.intersection(nodes).count() > voters.len())
 }
 
-/// Looks at all nodes after every step.
+/// Observes all nodes and checks the invariants after every step.
 pub(crate) struct Watch {
     invariants: Vec<Box<dyn Invariant>>,
     seen: BTreeMap<u64, Seen>,
@@ -95,7 +95,7 @@ impl Watch {
         }
     }
 
-    /// The first property that does not hold.
+    /// Returns the observed state of each node, or an error that describes the first violated invariant.
     pub(crate) fn look<'a>(&mut self, nodes: impl Iterator<Item = &'a Node>) -> Result<&BTreeMap<u64, Seen>, String> {
         let mut now = Vec::new();
         for node in nodes {
@@ -148,7 +148,7 @@ fn see(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
     }
 }
 
-/// Brings what is known of a log's entries up to date; answers what went from its end.
+/// Updates `ids` to match the log. Returns the entries that were removed from the end of the log.
 fn follow(ids: &mut BTreeMap<u64, LogId>, disk: &Disk, log: &LogState) -> Vec<LogId> {
     if let Some(purged) = log.purged {
         *ids = ids.split_off(&(purged.index + 1));
@@ -185,7 +185,7 @@ mod tests {
         LogId { term, leader: 1, index }
     }
 
-    /// A node of three with this log, all of it synced.
+    /// Returns a node of a three-node cluster whose log has these entries, all synced.
     fn seen(node: u64, ids: &[LogId]) -> Seen {
         let disk = Disk::empty();
         let records = ids.iter().map(|id| Record {
@@ -240,7 +240,7 @@ mod tests {
             seen(3, &[]),
         ];
         assert!(refused(election_safety::ElectionSafety::default().check(&alone)));
-        // One of its voters has gone on to a later candidate.
+        // One of the leader's voters has since voted for a later candidate.
         let elected = [
             leads(voted(seen(1, &[]), 2, 1), 2),
             voted(seen(2, &[]), 3, 3),
@@ -264,7 +264,7 @@ mod tests {
             ..leads(seen(1, &[]), 2)
         };
         let mut invariant = leader_append_only::LeaderAppendOnly::default();
-        assert!(!refused(invariant.check(&[dropped()])), "it did so before it led");
+        assert!(!refused(invariant.check(&[dropped()])), "it was not yet leader");
         assert!(refused(invariant.check(&[dropped()])));
     }
 

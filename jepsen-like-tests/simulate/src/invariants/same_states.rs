@@ -5,12 +5,12 @@ use quorate_storage::state::StateStore;
 
 use super::{Invariant, Seen};
 
-/// Hashing all states after every step would take most of the time.
+/// The number of steps between two checks. Hashing all states after every step would dominate the run time.
 const EVERY_STEPS: u64 = 50;
-/// Hashes that are remembered for nodes that are behind.
+/// The maximum number of hashes kept for comparison with nodes that lag behind.
 const REMEMBERED_MAX: usize = 10_000;
 
-/// Two replicas that have applied the same entries are the same, byte for byte.
+/// Two replicas that have applied the same entries have byte-identical states.
 #[derive(Default)]
 pub(super) struct SameStates {
     steps: u64,

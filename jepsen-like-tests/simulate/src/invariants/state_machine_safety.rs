@@ -20,7 +20,7 @@ impl Invariant for StateMachineSafety {
     fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
         for node in nodes {
             let Some(last) = node.applied else { continue };
-            // A new process applies again what its state had lost.
+            // A restarted node reapplies the entries that its state lost in the crash.
             let from = match node.is_new {
                 true => 0,
                 false => self.upto.get(&node.id).map_or(0, |upto| upto + 1),

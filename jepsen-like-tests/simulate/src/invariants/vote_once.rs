@@ -4,11 +4,12 @@ use quorate_storage::log::Vote;
 
 use super::{Invariant, Seen};
 
-/// A server votes for at most one candidate in a term, and its term never goes back, whatever crashes: both are
-/// on its disk before it answers. A term is openraft's pair of term and leader (see `election_safety`).
+/// A server votes for at most one candidate in a term, and its term never decreases. This holds across crashes, because
+/// the server stores both before it responds. A term here is openraft's pair of term and leader (see
+/// `election_safety`).
 ///
-/// A vote that is not synced yet was told to nobody, so that only what was durable counts here; whether a vote was
-/// told too early is for `election_safety`.
+/// Only durable votes are checked, because a server must not reveal a vote before syncing it. `election_safety` detects
+/// a vote that was revealed too early.
 #[derive(Default)]
 pub(super) struct VoteOnce {
     votes: BTreeMap<u64, Vote>,

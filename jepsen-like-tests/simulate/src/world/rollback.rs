@@ -1,7 +1,8 @@
-//! A node is started on an older copy of its disk while the other members know better. It must end before it takes part.
+//! Restarts a node on an older copy of its disk, when the other members know that it had confirmed more. The node must
+//! exit before it takes part in Raft.
 //!
-//! The invariants go on seeing the node as crashed, with the disk that it had. So a vote or an acknowledgement from the
-//! copy breaks them.
+//! The invariants still treat the node as crashed, with its original disk. So a vote or an acknowledgement from the
+//! copy violates them.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -13,20 +14,20 @@ use super::{Due, Violation, World};
 use crate::disk::Disk;
 use crate::node::host;
 
-/// The node runs on for this time after the copy was made, so that it has confirmed more.
+/// How long the node keeps running after the copy is made, so that it confirms entries that the copy lacks.
 const COPY_AGE: Duration = Duration::from_secs(2);
-/// Many round trips of the slowest network.
+/// The time within which the node must exit. It allows many round trips on the slowest network.
 const REFUSED_WITHIN: Duration = Duration::from_secs(10);
 
 impl World {
-    /// Stops the node for a moment, and copies its disk.
+    /// Crashes the node, copies its disk and restarts it immediately.
     pub(super) fn copy_disk(&mut self, node: u64) {
         self.crash(node, Some(Duration::ZERO));
         let copy = self.nodes[&node].disk().copy();
         self.later(COPY_AGE, Due::PutBack { node, copy });
     }
 
-    /// Starts the node on the copy, if all other members run, can be reached, and know that it had more.
+    /// Starts the node on the copy, if all other members are running, reachable, and know that the copy is outdated.
     pub(super) fn put_back(&mut self, node: u64, copy: Disk) {
         let members = self.members();
         let applied = copy.state.applied().expect("memory can be read").last;
@@ -51,7 +52,7 @@ impl World {
         self.on_copy = Some((node, self.sim.elapsed() + REFUSED_WITHIN));
     }
 
-    /// Replaces the node that runs on its copy, once it has ended.
+    /// Checks that the node on the outdated copy exits in time, and then replaces it.
     pub(super) fn await_refusal(&mut self) -> Result<(), Violation> {
         let Some((node, deadline)) = self.on_copy else {
             return Ok(());
@@ -59,7 +60,7 @@ impl World {
         let violation = |what: String| Err(("a node on an older copy".to_owned(), format!("node {node}: {what}")));
         match self.nodes[&node].take_ended() {
             None if self.sim.elapsed() < deadline => return Ok(()),
-            None => return violation("it is not refused".to_owned()),
+            None => return violation("it did not exit in time".to_owned()),
             Some(reason) if reason.contains("gone back in time") => {
                 *self.counts.faults.entry("older copy refused").or_default() += 1;
                 self.add_node(Some(node));

@@ -1,11 +1,11 @@
-//! The bank checker: are transactions applied whole or not at all, and does no read see a part of one?
+//! The bank checker. It verifies that transactions are atomic and that no read sees part of one.
 //!
 //! A transfer is one transaction. It changes two accounts and adds its name to a ledger.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
-//! | `bank.open` | | `value`: the first [`Balances`] | |
-//! | `bank.transfer` | a name that is used once | `value`: [`Transfer`] | `fail` also if a condition did not hold |
+//! | `bank.open` | | `value`: the initial [`Balances`] | |
+//! | `bank.transfer` | a unique name | `value`: [`Transfer`] | `fail` also if a condition did not hold |
 //! | `bank.read` | | | `ok`: `value`: [`Balances`] |
 //! | `bank.drain` | the node | | `ok`: `value`: [`Balances`] |
 //! | `bank.ledger.drain` | | | `ok`: `value`: the names in the ledger |
@@ -29,7 +29,7 @@ pub const READ: &str = "bank.read";
 pub const DRAIN: &str = "bank.drain";
 pub const LEDGER: &str = "bank.ledger.drain";
 
-/// By account.
+/// The balance of each account, by name.
 pub type Balances = BTreeMap<String, i64>;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -48,7 +48,7 @@ impl Checker for Bank {
     }
 
     fn about(&self) -> &'static str {
-        "the total is the same in every read, and the last balances follow from the transfers that were made"
+        "every read shows the same total, and the final balances match the transfers that were applied"
     }
 
     fn needs(&self) -> &'static [&'static str] {
@@ -86,7 +86,7 @@ impl Checker for Bank {
                 ));
             }
         }
-        // Without the ledger the totals are still judged, and no node counts as drained.
+        // Without the ledger, only the totals are checked, and no node counts as drained.
         let mut drained = 0;
         if let Some(ledger) = ledger {
             let last = follow(first, &transfers, ledger, &mut judgement)?;
@@ -94,7 +94,7 @@ impl Checker for Bank {
                 let (index, seen) = (drain.index(), drain.answered::<Balances>()?);
                 if seen != last {
                     judgement.violation(format_args!(
-                        "wrong balances: event {index} sees {seen:?}, and the ledger makes {last:?}"
+                        "wrong balances: event {index} sees {seen:?}, but the ledger gives {last:?}"
                     ));
                 }
                 drained += 1;
@@ -111,7 +111,8 @@ impl Checker for Bank {
     }
 }
 
-/// The balances after the transfers of the ledger, which must fit what the clients were told.
+/// Applies the ledger's transfers and returns the resulting balances. Reports a violation where the ledger contradicts
+/// the outcome that a client received.
 fn follow(
     mut balances: Balances,
     transfers: &[Pair],
@@ -123,7 +124,7 @@ fn follow(
         let is_made = ledger.remove(name);
         match (pair.outcome(), is_made) {
             (Outcome::Done, false) => judgement.violation(format_args!(
-                "lost: {name} of event {index} was acknowledged, and is not in the ledger"
+                "lost: {name} of event {index} was acknowledged but is not in the ledger"
             )),
             (Outcome::Refused, true) => judgement.violation(format_args!(
                 "refused but made: {name} of event {index} is in the ledger"

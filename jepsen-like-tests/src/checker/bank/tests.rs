@@ -4,7 +4,8 @@ use super::*;
 use crate::checker::testing::Script;
 use crate::history::Kind;
 
-/// Two accounts with 10 each. `done` moves 3 from a to b, `refused` 1, and `unknown` 2.
+/// Returns a history with two accounts of 10 each, and three transfers from a to b: `done` (3), `refused` (1) and
+/// `unknown` (2).
 fn bank() -> Script {
     let mut script = Script::default();
     script.begin(0, 0, OPEN, "bank").value(json!({ "a": 10, "b": 10 }));
@@ -60,7 +61,7 @@ fn what_keeps_the_total_is_found_by_the_ledger() {
         (ending(&[], 10, 10), "lost"),
         (ending(&["done", "refused"], 6, 14), "refused but made"),
         (ending(&["done", "other"], 7, 13), "never asked for"),
-        // Applied twice; and applied without its line in the ledger.
+        // First a transfer that was applied twice, then one that was applied without its ledger entry.
         (ending(&["done"], 4, 16), "wrong balances"),
         (ending(&["done"], 5, 15), "wrong balances"),
     ] {

@@ -1,4 +1,4 @@
-//! What a group may hand out when. Each rule holds for every order that overlapping requests can have had.
+//! Checks when a consumer group may deliver which messages. Each rule holds for any order of overlapping requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,26 +10,26 @@ use crate::checker::operation::Outcome;
 use crate::checker::pairs::Pair;
 
 const NS_PER_MS: u64 = 1_000_000;
-/// The store counts whole milliseconds.
+/// The tolerance for rounding, because the store counts whole milliseconds.
 const ROUNDING_MS: u64 = 2;
 const NEVER: u64 = u64::MAX;
 
-/// What one answer to `next` has of one room.
+/// The deliveries for one room in one response to `next`.
 struct Batch<'a> {
     asked: Pair<'a>,
-    /// Its visibility has certainly not ended before.
+    /// The earliest time at which the batch's visibility time-out can expire.
     visible_until_ns: u64,
     deliveries: Vec<Delivery>,
 }
 
-/// The first request of each kind that names a delivery, by its id.
+/// The first ack request and the first nack request for each delivery id.
 #[derive(Default)]
 struct Replies<'a> {
     acks: BTreeMap<String, Pair<'a>>,
     nacks: BTreeMap<String, Pair<'a>>,
 }
 
-/// Returns the number of deliveries that said they were not the first.
+/// Checks all batches. Returns the number of redeliveries (deliveries with an attempt above 1).
 pub(super) fn check(all: &[Pair], judgement: &mut Judgement) -> Result<u64> {
     let mut rooms: BTreeMap<String, Vec<Batch>> = BTreeMap::new();
     let mut replies = Replies::default();
@@ -75,7 +75,7 @@ pub(super) fn check(all: &[Pair], judgement: &mut Judgement) -> Result<u64> {
     Ok(redeliveries)
 }
 
-/// One member at a time has the room. The batches are in the order of their requests.
+/// Checks that only one member at a time holds a batch of the room. `batches` is ordered by request time.
 fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Judgement) {
     for (place, batch) in batches.iter().enumerate() {
         let ids = || batch.deliveries.iter().map(|delivery| &delivery.id);
@@ -87,7 +87,7 @@ fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &m
         for other in later.take_while(|other| other.invoke_ns() < held_until) {
             if other.invoke_ns() > batch.asked.complete_ns() && other.complete_ns() < held_until {
                 judgement.violation(format_args!(
-                    "two holders: event {} gets {room} while event {} has it",
+                    "two holders: event {} gets a batch of {room} while event {} still holds one",
                     other.index(),
                     batch.asked.index()
                 ));
@@ -96,7 +96,8 @@ fn check_holders(room: &str, batches: &[Batch], replies: &Replies, judgement: &m
     }
 }
 
-/// A batch follows what was acknowledged, and a message comes again only with a higher attempt and until it is acknowledged.
+/// Checks that each batch continues after an acknowledged message. Also checks that a message is redelivered only with
+/// a higher attempt, and never after it was acknowledged.
 fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &mut Judgement) {
     let mut by_seq: BTreeMap<u64, Vec<(&Batch, &Delivery)>> = BTreeMap::new();
     for batch in batches {
@@ -126,7 +127,7 @@ fn check_messages(room: &str, batches: &[Batch], replies: &Replies, judgement: &
                         delivery.attempt, before.attempt
                     ));
                 }
-                // A late acknowledgement is ignored.
+                // The group ignores an ack that arrives after the visibility time-out.
                 let in_time = earlier.visible_until_ns.min(batch.asked.invoke_ns());
                 let ack = replies.acks.get(&before.id);
                 if ack.is_some_and(|ack| ack.outcome() == Outcome::Done && ack.complete_ns() < in_time) {

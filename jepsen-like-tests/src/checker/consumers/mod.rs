@@ -1,15 +1,16 @@
-//! The consumer checker: do the members of a group, and the receiver of hooks, get every message, in order for each room?
+//! The consumer checker. It verifies that consumer groups and hooks receive every message, in order within each room.
 //!
-//! A message may come again, also after later ones. In order means that none is handled before the one that precedes it.
+//! A message may be redelivered, even after later ones. "In order" means that no message is handled before its
+//! predecessor has been handled.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
-//! | `consumer.send` | the room | `value`: a text that is sent once | `ok`: `seq` |
+//! | `consumer.send` | the room | `value`: a unique text | `ok`: `seq` |
 //! | `consumer.deliver` | the group | `value`: its `visibility_ms` | `ok`: `value`: a list of [`Delivery`] |
-//! | `consumer.process` | the group | `value`: the deliveries that a member has worked on | |
+//! | `consumer.process` | the group | `value`: the deliveries that a member has processed | |
 //! | `consumer.ack`, `consumer.nack` | the group | `value`: ids | |
 //! | `consumer.drain` | the group | | `ok`: `value`: [`Counters`] |
-//! | `hook.deliver` | the room | `value`: a [`Delivery`] with the `webhook-id` | `ok` or `fail`, as the receiver answers |
+//! | `hook.deliver` | the room | `value`: a [`Delivery`] with the `webhook-id` | `ok` or `fail`, depending on the receiver's response |
 
 mod batches;
 #[cfg(test)]
@@ -36,7 +37,7 @@ pub const HOOK: &str = "hook.deliver";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Delivery {
     pub id: String,
-    /// 0 for a hook, which does not tell.
+    /// The attempt number, from 1. Always 0 for a hook, whose requests do not include it.
     pub attempt: u64,
     pub room: String,
     pub seq: u64,
@@ -49,14 +50,14 @@ impl Delivery {
     }
 }
 
-/// What the group says of itself in the end.
+/// The counters that the group reports at the end of the run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Counters {
     pub redelivered: u64,
     pub dead: u64,
 }
 
-/// Its room and its seq.
+/// A message, identified by room and seq.
 type Message = (String, u64);
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -120,18 +121,18 @@ impl Checker for Consumers {
             }
         }
         let redeliveries = batches::check(&all, &mut judgement)?;
-        // Before the drain, messages may still be on their way.
+        // Check for completeness only after the final read. Before it, messages may still be in flight.
         if let Some(Counters { redelivered, dead }) = counters {
             group.has_all(&sends, &mut judgement);
             hook.has_all(&sends, &mut judgement);
-            // The group also counts deliveries whose answer was lost.
+            // The group's count may be higher, because it includes deliveries whose response was lost.
             if redelivered < redeliveries {
                 judgement.violation(format_args!(
                     "not counted: members got {redeliveries} redeliveries, and the group counts {redelivered}"
                 ));
             }
             if dead > 0 {
-                judgement.violation(format_args!("dead letters: {dead}, though no change failed so often"));
+                judgement.violation(format_args!("dead letters: {dead}, although no change reached the attempt limit"));
             }
         }
         judgement.counts.extend([
@@ -146,12 +147,12 @@ impl Checker for Consumers {
     }
 }
 
-/// The sends that have begun so far.
+/// The sends that have started so far.
 #[derive(Default)]
 struct Sends {
-    /// By room and text, those that may have happened, each with its seq once that is known.
+    /// The sends that may have been applied, by room and text. The value is the seq, once it is known.
     seqs: BTreeMap<(String, String), Option<u64>>,
-    /// With the event of each.
+    /// The acknowledged messages, each with the event index of its send.
     acknowledged: Vec<(u64, Message)>,
 }
 
@@ -172,7 +173,7 @@ impl Sends {
         Ok(())
     }
 
-    /// The first delivery of a send whose outcome is unknown decides its seq.
+    /// Returns whether the delivery matches a send. For a send of unknown outcome, the first delivery fixes its seq.
     fn explains(&mut self, delivery: &Delivery) -> bool {
         let seq = self.seqs.get_mut(&(delivery.room.clone(), delivery.text.clone()));
         seq.is_some_and(|seq| *seq.get_or_insert(delivery.seq) == delivery.seq)
@@ -204,7 +205,7 @@ impl Handled {
         }
         if *seq > 1 && !self.messages.contains(&(room.clone(), seq - 1)) {
             judgement.violation(format_args!(
-                "out of order: {who} gets {seq} of {room} in event {index}, and has not handled the one before"
+                "out of order: {who} gets {seq} of {room} in event {index}, before handling the previous message"
             ));
         }
     }

@@ -6,7 +6,7 @@ use crate::history::Kind;
 
 const VISIBILITY_MS: u64 = 100;
 
-/// Each operation takes a millisecond, and the next begins a millisecond later.
+/// Builds a history in which each operation takes 1 ms and the next starts 1 ms later.
 #[derive(Default)]
 struct Story {
     script: Script,
@@ -22,7 +22,7 @@ fn deliveries(these: &[(u64, u64)]) -> Value {
 }
 
 impl Story {
-    /// Three messages are sent, and the hook's receiver has the first two.
+    /// Starts a history in which three messages were sent and the hook's receiver has accepted the first two.
     fn new() -> Self {
         let mut story = Self::default();
         for seq in 1..=3 {
@@ -39,7 +39,7 @@ impl Story {
         self.script.end(process, ns + 1_000_000, kind)
     }
 
-    /// Seqs, each with its attempt.
+    /// Adds a delivery of these (seq, attempt) pairs.
     fn get(&mut self, these: &[(u64, u64)]) -> &mut Self {
         self.did(DELIVER, VISIBILITY_MS, Kind::Ok).value(deliveries(these));
         self
@@ -81,7 +81,8 @@ impl Story {
     }
 }
 
-/// A member dies in the midst of a batch, another gives one back, and an old leader repeats a request.
+/// Returns a valid history: one member dies during a batch, another nacks a batch, and an old leader repeats a hook
+/// request.
 fn good() -> Story {
     let mut story = Story::new();
     story.get(&[(1, 1), (2, 1)]).process(&[(1, 1)]).time_out();
@@ -123,7 +124,7 @@ fn a_message_that_overtakes_another_is_found() {
         ["out of order", "skipped"]
     );
     assert_eq!(Story::new().work(&[(2, 1)]).found(), ["out of order", "skipped"]);
-    // The member died after its work, so only the group's own order is broken.
+    // The member processed message 1 but died before the ack, so only the group's delivery rule is violated.
     let mut story = Story::new();
     story.get(&[(1, 1)]).process(&[(1, 1)]).time_out().work(&[(2, 1)]);
     assert_eq!(story.found(), ["skipped"]);

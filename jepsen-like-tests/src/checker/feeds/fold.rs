@@ -1,4 +1,4 @@
-//! What somebody knows who began with an overview and followed the feed, as the manual tells clients to do it.
+//! A model of a client that loads an overview and then follows the user feed, as the manual recommends.
 
 use std::collections::BTreeMap;
 
@@ -6,10 +6,10 @@ use anyhow::{Context, Result, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// What is of interest in a message, an event, or a room of an overview.
+/// The fields of a message, a feed event or an overview's room that the checker uses.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Told {
-    /// None but for an event.
+    /// The event type. Empty for a message or a room.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub event: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -26,7 +26,7 @@ pub struct Told {
     pub thread: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u64>,
-    /// Of a message: whom it calls. Of a room: how many call the user.
+    /// For a message, the mentioned users. For a room, the number of unread messages that mention the user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mentions: Option<Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -46,7 +46,7 @@ pub struct Told {
 }
 
 impl Told {
-    /// Nobody calls himself.
+    /// Returns whether the message mentions `user`. A user's own messages do not count.
     pub(super) fn mentions_user(&self, user: &str) -> bool {
         if self.sender.as_deref() == Some(user) {
             return false;
@@ -55,18 +55,18 @@ impl Told {
         users.is_some_and(|users| users.iter().any(|name| name.as_str() == Some(user)))
     }
 
-    /// Of a room.
+    /// Returns a room's number of unread mentions.
     pub(super) fn mentions(&self) -> u64 {
         self.mentions.as_ref().and_then(Value::as_u64).unwrap_or_default()
     }
 }
 
-/// A user's rooms, as he knows them.
+/// A user's rooms, as reconstructed from the overview and the feed.
 #[derive(Debug)]
 pub struct Fold {
     user: String,
     rooms: BTreeMap<String, Room>,
-    /// The rev at which he left a room: what was before may come again.
+    /// The rev at which the user left each room. Events up to that rev may still be redelivered.
     left: BTreeMap<String, u64>,
 }
 
@@ -75,11 +75,11 @@ struct Room {
     read: u64,
     unread: u64,
     mentions: u64,
-    /// Up to here they are counted.
+    /// The seq of the last message that the counters include.
     last_seq: u64,
-    /// That of the last message.
+    /// The `count` field of the last message: a running total of the messages that count as unread.
     count: u64,
-    /// Texts of the messages that were told, by seq.
+    /// The texts of the messages received from the feed, by seq.
     texts: BTreeMap<u64, Option<String>>,
 }
 
@@ -99,7 +99,7 @@ impl Room {
         let seq = message.seq.context("a message without seq")?;
         let count = message.count.unwrap_or_default();
         if seq > self.last_seq {
-            ensure!(seq == self.last_seq + 1, "message {seq} comes behind {}", self.last_seq);
+            ensure!(seq == self.last_seq + 1, "message {seq} arrived directly after {}", self.last_seq);
             let counts = count > self.count;
             if counts && message.sender.as_deref() == Some(user) {
                 (self.read, self.unread, self.mentions) = (seq, 0, 0);
@@ -125,7 +125,7 @@ impl Fold {
         }
     }
 
-    /// An error: by the manual, it cannot come now.
+    /// Applies a feed event. Fails if, according to the manual, the event cannot occur in the current state.
     pub fn take(&mut self, event: Told) -> Result<()> {
         let Some(name) = event.room.clone() else { return Ok(()) };
         if let Some(summary) = event.summary {
@@ -145,7 +145,7 @@ impl Fold {
             return Ok(());
         }
         let room = self.rooms.get_mut(&name);
-        let room = room.with_context(|| format!("{} of {name}, where he is not", event.event))?;
+        let room = room.with_context(|| format!("{} event for {name}, but the user is not in it", event.event))?;
         match event.event.as_str() {
             "message" => room.take_message(&self.user, event)?,
             "edit" | "redact" => {
@@ -155,8 +155,8 @@ impl Fold {
                 }
             }
             "read" => {
-                let last_seq = event.last_seq.context("what is unread, without last_seq")?;
-                // A node that is behind says what was so before.
+                let last_seq = event.last_seq.context("a read event without last_seq")?;
+                // Ignore outdated counters from a node that lags behind.
                 if last_seq < room.last_seq {
                     return Ok(());
                 }
@@ -170,16 +170,16 @@ impl Fold {
         Ok(())
     }
 
-    /// What is not as the overview and the rooms show it.
+    /// Returns the differences between this state and the server's final overview and messages.
     pub(super) fn differences(&self, shown: &[Told], messages: &BTreeMap<&str, Vec<Told>>) -> Vec<String> {
         let mut found = Vec::new();
         let is_shown = |name: &String| shown.iter().any(|room| room.room.as_ref() == Some(name));
         let left = self.rooms.keys().filter(|name| !is_shown(name));
-        found.extend(left.map(|name| format!("he has left {name}")));
+        found.extend(left.map(|name| format!("the user has left {name}, but the feed did not report it")));
         for summary in shown {
             let Some(name) = &summary.room else { continue };
             let Some(room) = self.rooms.get(name) else {
-                found.push(format!("he is in {name}"));
+                found.push(format!("the user is in {name}, but the feed did not report it"));
                 continue;
             };
             let known = (

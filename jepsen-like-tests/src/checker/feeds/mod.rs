@@ -1,17 +1,17 @@
-//! The feed checker: does whoever follows a feed end up with what the routes show, and is he told of no room that he is
-//! banned from?
+//! The feed checker. It verifies that a client that follows a user feed reaches the state that the API's reads return,
+//! and that a user gets no events from a room while banned from it.
 //!
-//! Each user has one follower, whose overviews and events are [folded](Fold) as the manual tells clients to. In the end the
-//! fold must be what the overview shows, and what is unread must be what can be counted in the rooms themselves.
+//! Each user has one client, whose overviews and events are [folded](Fold) into a state as the manual recommends. At
+//! the end, that state must match the overview, and the overview's unread counts must match the messages in the rooms.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
 //! | `feed.look` | user | | `ok`: the rooms of the overview |
-//! | `feed.read` | user | | `ok`: the events that came, in order |
+//! | `feed.read` | user | | `ok`: the events received, in order |
 //! | `feed.seen` | room | `value`: the user, `seq` | |
-//! | `feed.ban` | room | `value`: the user | `ok`: `[rev, rev]`: everything of the room between them happened while he was banned |
-//! | `feed.rooms.drain` | user | | `ok`: the rooms of the overview, after everything |
-//! | `feed.drain` | room | | `ok`: all its messages, after everything |
+//! | `feed.ban` | room | `value`: the user | `ok`: `[rev, rev]`: the user was banned for all of the room's changes between these revs |
+//! | `feed.rooms.drain` | user | | `ok`: the rooms of the overview, at the end of the run |
+//! | `feed.drain` | room | | `ok`: all its messages, at the end of the run |
 
 mod fold;
 #[cfg(test)]
@@ -33,16 +33,16 @@ pub const SEEN: &str = "feed.seen";
 pub const BAN: &str = "feed.ban";
 pub const DRAIN_ROOMS: &str = "feed.rooms.drain";
 pub const DRAIN: &str = "feed.drain";
-/// All of these operations.
+/// The prefix of all operation names above.
 pub const PREFIX: &str = "feed.";
 
-/// As the manual says: what mentions somebody is counted up to here.
+/// The documented cap on a room's count of unread mentions.
 const MENTIONS_COUNTED_MAX: u64 = 100;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Feeds;
 
-/// While a user was banned from a room: everything behind the first rev, up to the second.
+/// A period in which a user was banned from a room: after the first rev, up to and including the second.
 struct Ban<'a> {
     user: String,
     room: &'a str,
@@ -50,10 +50,11 @@ struct Ban<'a> {
     index: u64,
 }
 
-/// What the history says of a user and a room besides the feed.
+/// The facts about users and rooms that the history provides independently of the feed.
 #[derive(Default)]
 struct Said<'a> {
-    /// How far he may have said to have read, and whether that was acknowledged.
+    /// For each user and room, the seqs of the read receipts that may have been applied, and whether each was
+    /// acknowledged.
     receipts: BTreeMap<(String, &'a str), BTreeMap<u64, bool>>,
     rooms: BTreeMap<&'a str, Vec<Told>>,
 }
@@ -64,7 +65,7 @@ impl Checker for Feeds {
     }
 
     fn about(&self) -> &'static str {
-        "who follows a feed ends up with what the routes show, counts what is unread, and hears nothing of a room he is banned from"
+        "a feed leads to the same rooms and unread counts as direct reads, and omits rooms the user is banned from"
     }
 
     fn needs(&self) -> &'static [&'static str] {
@@ -112,7 +113,7 @@ impl Checker for Feeds {
                         told += 1;
                         if let Some(ban) = bans.iter().find(|ban| ban.forbids(user, &event)) {
                             judgement.violation(format_args!(
-                                "told of a ban's room: {user} was banned from {} by event {}, and hears in event {index} of {event:?}",
+                                "told of a ban's room: {user} was banned from {} by event {}, but received {event:?} in event {index}",
                                 ban.room, ban.index
                             ));
                         }
@@ -148,7 +149,7 @@ impl Checker for Feeds {
 }
 
 impl Ban<'_> {
-    /// That he is out is the last that he is told.
+    /// Returns whether the ban forbids delivering this event to `user`. `left` and `invitation` events are allowed.
     fn forbids(&self, user: &str, event: &Told) -> bool {
         let of_room =
             event.room.as_deref() == Some(self.room) && !matches!(event.event.as_str(), "left" | "invitation");
@@ -158,7 +159,7 @@ impl Ban<'_> {
 }
 
 impl Said<'_> {
-    /// What of the overview that the user is shown cannot be, by the messages of his rooms and by what he said to have read.
+    /// Returns the ways in which the user's overview contradicts the rooms' messages or the user's read receipts.
     fn differences(&self, user: &str, shown: &[Told]) -> Result<Vec<String>> {
         let mut found = Vec::new();
         for summary in shown {
@@ -176,7 +177,7 @@ impl Said<'_> {
             may.insert(summary.joined_seq.unwrap_or_default(), true);
             let least = may.iter().filter(|(_, is_sure)| **is_sure).map(|(seq, _)| *seq).max();
             if !may.contains_key(&read) || Some(read) < least {
-                found.push(format!("{name} was read to {least:?}, not to {read}"));
+                found.push(format!("{name} was read up to {least:?}, but the overview says {read}"));
             }
             let behind = || messages.iter().filter(|message| message.seq > Some(read));
             let unread = behind().filter(|message| message.thread.is_none()).count() as u64;
@@ -184,7 +185,7 @@ impl Said<'_> {
             let mentions = mentions.min(MENTIONS_COUNTED_MAX);
             if (summary.unread, summary.mentions()) != (Some(unread), mentions) {
                 found.push(format!(
-                    "behind {read}, {name} has {unread} messages, {mentions} of them for him; the overview says {:?} and {}",
+                    "{name} has {unread} messages and {mentions} mentions after {read}; the overview says {:?} and {}",
                     summary.unread,
                     summary.mentions()
                 ));

@@ -4,7 +4,7 @@ use super::*;
 use crate::checker::testing::Script;
 use crate::history::Kind;
 
-/// One operation that is done.
+/// Adds one successful operation.
 fn done(script: &mut Script, f: &str, key: &str, asked: Value, answered: Value) {
     let time = script.events().len() as u64;
     script
@@ -24,7 +24,7 @@ fn message(seq: u64, sender: &str, mentions: &[&str]) -> Value {
            "count": seq, "mentions": mentions})
 }
 
-/// Ann follows while Bob talks, mentions her, and edits.
+/// Returns a history in which Ann follows the feed while Bob sends messages, mentions Ann and edits a message.
 fn followed(events: Vec<Value>, last: Value) -> Script {
     let mut script = Script::default();
     done(&mut script, LOOK, "ann", Value::Null, json!([summary(0, 0, 0, 0)]));
@@ -50,7 +50,7 @@ fn events() -> Vec<Value> {
     ]
 }
 
-/// What was found, without the rest of each sentence.
+/// Returns the kind of each violation: the text before the colon.
 fn violations(script: &Script) -> Vec<String> {
     let judgement = Feeds.check(&script.events()).expect("the history is well-formed");
     let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();

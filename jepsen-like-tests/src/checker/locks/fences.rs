@@ -1,4 +1,4 @@
-//! The resource outside that keeps the greatest token it has seen.
+//! Checks the writes to a fenced external resource, which rejects tokens smaller than the largest it has seen.
 
 use super::operations::{Came, Deed, Lock};
 use super::order::Ends;
@@ -9,12 +9,12 @@ pub(super) fn check(name: &str, lock: &Lock, ends: &Ends, judgement: &mut Judgem
     for used in &lock.uses {
         match (used.deed, used.result) {
             (Deed::Fence(Some(seq)), _) => accepted.push((seq, used.token, used.span.index)),
-            // Somebody else had a greater token while this one was certainly held.
+            // A rejection means that another client had a larger token. That must not happen while this token is held.
             (Deed::Fence(None), Came::Lost)
                 if ends.get(&used.token).is_some_and(|end| used.span.complete_ns < *end) =>
             {
                 judgement.violation(format_args!(
-                    "fenced off: the resource of {name} refused token {} of event {}, which was held",
+                    "fenced off: the resource of {name} refused token {} of event {}, while it was held",
                     used.token, used.span.index
                 ));
             }

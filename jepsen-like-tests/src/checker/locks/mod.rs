@@ -1,27 +1,27 @@
-//! The lock checker: does each lock have one holder at a time, for as long as it was promised, in the order of tokens?
+//! The lock checker. It verifies that each lock has one holder at a time, for the promised duration, in token order.
 //!
-//! A lock exposes its order: each grant has a token, and everything done under it says that token. So there is one order
-//! to judge: the grant of a token, what was done and seen under it, its release, what was seen of the free lock, then the
-//! next token. In it each operation must find a moment between its own beginning and end, as for registers; and nothing
-//! may stand behind a hold before that hold could have ended.
+//! Every grant has a token, and every operation under that grant names the token. So only one order has to be checked:
+//! the grant of a token, the operations and reads under it, its release, reads of the free lock, then the next token.
+//! As for registers, each operation must be able to take effect in that order at some moment between its start and its
+//! end. In addition, no operation that follows a hold may finish before that hold can have ended.
 //!
-//! **When a hold can have ended**, by the clock of the clients alone: it was granted not before its holder asked and not
-//! before every change that stands before it (a look is none: the ttl counts from when the grant was proposed, and what
-//! is proposed is seen only once it is committed); it lasts at least its ttl from there, and at least the ttl of a renewal from
-//! when that was asked for; or until its holder asked for its release. Nothing is said of how long it lasts at most:
-//! the store's clock stands still without a leader.
+//! **The earliest end of a hold** is computed from the clients' clock alone. A grant happens no earlier than its
+//! request, and no earlier than any change that precedes it in the order. Reads do not count here, because the ttl
+//! starts when the grant is proposed, but reads see the grant only once it is committed. The hold then lasts at least
+//! its ttl, or the ttl of a renewal from the time of that request, unless the holder requests a release sooner. There
+//! is no upper limit, because the store's clock stops while there is no leader.
 //!
-//! **Who waits** is known by an owner's name that is used for one attempt only. Whoever was refused, was seen to be gone
-//! or gave the lock back must never wait or hold again; nobody is served before another who waited before him.
+//! **Waiters** are identified by their owner name, which is unique to one attempt. An owner that was refused, was seen
+//! to have left, or released the lock must never wait for or hold it again. Waiters are served in order of arrival.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
 //! | `lock.acquire` | lock | `value`: [`Acquire`] | `ok`: `value`: [`Granted`]; `fail`: the attempt is over; `info`: unknown, or cancelled by closing the connection |
-//! | `lock.renew`, `lock.release` | lock | `value`: [`Under`] | `ok`; `fail` with `value` `"lost"`: told that the lock is lost; `fail` without: not done |
-//! | `counter.add` | counter | see [`super::updates`] | `ok` also has `rev`, that of the write, where it is known; `fail` with `value` `"lost"` |
+//! | `lock.renew`, `lock.release` | lock | `value`: [`Under`] | `ok`; `fail` with `value` `"lost"`: the lock is lost; `fail` without `value`: not applied |
+//! | `counter.add` | counter | see [`super::updates`] | `ok` also has the write's `rev`, if known; `fail` with `value` `"lost"` |
 //! | `lock.look` | lock | | `ok`: `value`: [`Seen`], linearizable |
-//! | `lock.drain` | lock | | `ok`: it could be taken in the end; `fail`: it could not |
-//! | `fence.write` | lock | `value`: [`Under`] | `ok`: a resource outside accepted the token, `seq`: as its how many-th; `fail`: it had seen a greater one |
+//! | `lock.drain` | lock | | `ok`: the lock could be acquired at the end of the run; `fail`: it could not |
+//! | `fence.write` | lock | `value`: [`Under`] | `ok`: an external resource accepted the token, and `seq` numbers the accepted writes; `fail`: it had seen a greater token |
 
 mod fences;
 mod operations;
@@ -43,12 +43,12 @@ pub const RELEASE: &str = "lock.release";
 pub const LOOK: &str = "lock.look";
 pub const DRAIN: &str = "lock.drain";
 pub const FENCE: &str = "fence.write";
-/// `value` of an end: told that the lock is not held with this token.
+/// The `value` of a failed operation whose token does not hold the lock.
 pub const LOST: &str = "lost";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acquire {
-    /// Of this attempt alone.
+    /// A name that is unique to this attempt.
     pub owner: String,
     pub ttl_ms: u64,
     pub wait_ms: u64,
@@ -57,19 +57,19 @@ pub struct Acquire {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Granted {
     pub token: u64,
-    /// 0: it may be lost already.
+    /// The remaining time of the hold. If 0, the lock may already be lost.
     pub expires_in_ms: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Under {
     pub token: u64,
-    /// Of a renewal.
+    /// The ttl that a renewal asks for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_ms: Option<u64>,
 }
 
-/// What a look shows.
+/// The result of reading a lock.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seen {
     pub holder: Option<Holder>,
@@ -93,7 +93,7 @@ impl Checker for LockChecker {
     }
 
     fn about(&self) -> &'static str {
-        "one holder at a time and for the whole ttl, tokens only grow, nobody is served late, again or out of turn"
+        "a lock has one holder at a time for the whole ttl, tokens only grow, and waiters are served once and in order"
     }
 
     fn needs(&self) -> &'static [&'static str] {

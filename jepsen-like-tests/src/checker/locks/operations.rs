@@ -1,4 +1,4 @@
-//! What the history says of each lock.
+//! Groups the operations of a history by lock.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::checker::pairs::{Pair, pairs};
 use crate::checker::updates::{ADD, Addition};
 use crate::history::Event;
 
-/// When an operation was, and which one.
+/// An operation's event index, start time and end time.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Span {
     pub(super) index: u64,
@@ -40,26 +40,26 @@ pub(super) struct Attempt {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deed {
-    /// With the ttl that it asked for; none: that of before.
+    /// A renewal, with the requested ttl. `None` keeps the previous ttl.
     Renew(Option<u64>),
     Release,
-    /// A guarded write to the store. With its rev, where that is known.
+    /// A guarded write to the store, with its rev if known.
     Write(Option<u64>),
-    /// A write to a resource outside. With its place among those accepted.
+    /// A write to an external resource, with its sequence number if it was accepted.
     Fence(Option<u64>),
 }
 
-/// What came of it.
+/// The outcome of an operation under a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Came {
     Done,
-    /// Told that the token is not good.
+    /// Rejected because the token is stale.
     Lost,
     NotDone,
     Unknown,
 }
 
-/// What was done under a token.
+/// An operation performed under a token.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Use {
     pub(super) span: Span,
@@ -73,7 +73,7 @@ pub(super) struct Lock {
     pub(super) attempts: Vec<Attempt>,
     pub(super) uses: Vec<Use>,
     pub(super) looks: Vec<(Span, Seen)>,
-    /// The events of attempts to take it in the end that came to nothing.
+    /// The event indexes of failed attempts to acquire the lock at the end of the run.
     pub(super) stuck: Vec<u64>,
 }
 
@@ -111,10 +111,10 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
         FENCE => {
             let seq = pair.end.and_then(|end| end.seq);
             let seq = (outcome == Outcome::Done)
-                .then(|| seq.context("accepted without its place"))
+                .then(|| seq.context("an accepted fence write has no seq"))
                 .transpose()?;
             let deed = Deed::Fence(seq);
-            // The resource says no only because of the token.
+            // The resource rejects a write only if its token is stale.
             let result = if outcome == Outcome::Refused {
                 Came::Lost
             } else {
@@ -170,7 +170,7 @@ fn add(locks: &mut BTreeMap<String, Lock>, pair: &Pair<'_>) -> Result<()> {
 pub(super) fn count(locks: &BTreeMap<String, Lock>, judgement: &mut Judgement) {
     let mut add = |what, more: usize| *judgement.counts.entry(what).or_default() += more as u64;
     add("locks", locks.len());
-    // Said also where there is none: without grants there is nothing to judge.
+    // Report this count even if it is zero, which shows that there was nothing to check.
     add("grants", 0);
     for lock in locks.values() {
         let attempts = |outcome| {

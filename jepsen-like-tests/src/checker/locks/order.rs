@@ -1,19 +1,19 @@
-//! The order of tokens against time, and how long each hold must have lasted.
+//! Checks that the order of tokens agrees with real time, and that each hold lasted as long as promised.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::operations::{Came, Deed, Lock, Span};
 use crate::checker::Judgement;
 
-/// The store counts whole milliseconds, at the grant and at the end.
+/// The tolerance for rounding. The store counts whole milliseconds, both at the grant and at the expiry.
 const ROUNDING_NS: u64 = 2_000_000;
 const MS: u64 = 1_000_000;
-const LOOK_AT_HOLDER: &str = "a look at the holder";
+const LOOK_AT_HOLDER: &str = "a read of the held lock";
 
-/// The moment before which the hold under a token cannot have ended, by token.
+/// The earliest time at which each token's hold can have ended.
 pub(super) type Ends = HashMap<u64, u64>;
 
-/// Where an operation stands under its token.
+/// The phases of a token's life, in the order in which its operations take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Phase {
     Grant,
@@ -27,22 +27,22 @@ struct Placed {
     phase: Phase,
     span: Span,
     what: &'static str,
-    /// It changes nothing.
+    /// Whether the operation is a read.
     is_look: bool,
 }
 
-/// What is known of the hold under one token.
+/// The known facts about the hold under one token.
 #[derive(Default)]
 struct Hold {
     ttl_ns: Option<u64>,
-    /// When each renewal was asked for, its ttl, and whether it was done.
+    /// For each renewal: its request time, its ttl, and whether it was acknowledged.
     renewals: Vec<(u64, u64, bool)>,
-    /// When its release was first asked for, if that may have been done.
+    /// The time of the first release request that may have been applied.
     release_ns: Option<u64>,
 }
 
 impl Hold {
-    /// What its end is reckoned from.
+    /// Describes the inputs from which the hold's end is computed, for violation messages.
     fn terms(&self) -> String {
         let ms = |ns: u64| ns / MS;
         let mut terms = format!("ttl {} ms", ms(self.ttl_ns.unwrap_or_default()));
@@ -59,15 +59,15 @@ impl Hold {
         terms
     }
 
-    /// The moment before which it cannot have ended, if it was not granted before `granted_ns`.
+    /// Returns the earliest time at which the hold can have ended, given that it began no earlier than `granted_ns`.
     fn end(&self, granted_ns: u64) -> u64 {
         let Some(ttl_ns) = self.ttl_ns else { return granted_ns };
         let from = |asked_ns: u64, ttl_ns: u64| asked_ns.max(granted_ns).saturating_add(ttl_ns);
         let done = self.renewals.iter().rposition(|(_, _, is_done)| *is_done);
         let last = done.map(|place| from(self.renewals[place].0, self.renewals[place].1));
         let mut end = last.unwrap_or(granted_ns.saturating_add(ttl_ns));
-        // One of unknown outcome may have made it shorter, also one that was asked for before the last that was done:
-        // it may have come after it.
+        // A renewal of unknown outcome may have shortened the hold. This includes one that was requested before the
+        // last acknowledged renewal, because it may have been applied later.
         let done_ns = done.map_or(0, |place| self.renewals[place].0);
         for (asked_ns, ttl_ns, _) in self.renewals.iter().filter(|(_, _, is_done)| !is_done) {
             end = end.min(from(done_ns.max(*asked_ns), *ttl_ns));
@@ -78,17 +78,17 @@ impl Hold {
     }
 }
 
-/// Judges one lock. Answers how long each hold lasted at least.
+/// Checks one lock. Returns the earliest possible end of each hold.
 pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends {
     let holds = holds(lock);
     let mut ends = Ends::new();
-    // The earliest moment left, and why.
+    // The earliest time at which the next operation can take effect, and the reason.
     let (mut moment, mut because) = (0, String::new());
-    // The same for the clock that ttls are counted by, which is read when a change is proposed: later than all changes
-    // that stand before it, and perhaps earlier than a look that stands before it, which saw what was committed by then.
+    // The earliest time at which the next change can have been proposed, which is when its ttl starts. Earlier changes
+    // raise this bound. Earlier reads do not, because they see only committed changes.
     let (mut proposed, mut proposed_because) = (0, String::new());
     let mut last: Option<(u64, Phase)> = None;
-    // The earliest moment of the last grant, and why.
+    // The earliest time of the last grant, and the reason.
     let (mut granted_ns, mut granted_because) = (0, String::new());
     for Placed {
         token,
@@ -118,7 +118,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
                 (proposed, proposed_because) = (end, why());
             }
         }
-        let why = || format!("event {}, which stands before it, had not begun", span.index);
+        let why = || format!("event {}, which must precede it, had not started", span.index);
         if span.invoke_ns > moment {
             (moment, because) = (span.invoke_ns, why());
         }
@@ -140,10 +140,10 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
                 span.index,
                 (moment - span.complete_ns).div_ceil(MS)
             ));
-            // What comes after is judged by what did happen, so that one violation is told once.
+            // Continue from the observed time, so that one violation is reported only once.
             moment = span.complete_ns;
             proposed = proposed.min(moment);
-            because = format!("event {}, which stands before it, ended then", span.index);
+            because = format!("event {}, which must precede it, ended then", span.index);
             granted_ns = granted_ns.min(moment);
         }
         last = Some((token, phase));
@@ -155,13 +155,13 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
     check_revs(name, lock, judgement);
     for index in &lock.stuck {
         judgement.violation(format_args!(
-            "stuck: event {index} could not take {name} when all was well again"
+            "stuck: event {index} could not acquire {name} after all faults were healed"
         ));
     }
     ends
 }
 
-/// Everything that has a place, in its order.
+/// Returns the lock's successful operations, sorted by token, phase and start time.
 fn placed(lock: &Lock) -> Vec<Placed> {
     let mut placed = Vec::new();
     let mut place = |token, phase, span, what| {
@@ -183,14 +183,14 @@ fn placed(lock: &Lock) -> Vec<Placed> {
             Deed::Renew(_) => place(used.token, Phase::Held, used.span, "a renewal"),
             Deed::Write(_) => place(used.token, Phase::Held, used.span, "a guarded write"),
             Deed::Release => place(used.token, Phase::Release, used.span, "the release"),
-            // A resource outside knows nothing of who holds the lock.
+            // An external resource does not know who holds the lock, so its writes are not part of the order.
             Deed::Fence(_) => {}
         }
     }
     for (span, seen) in &lock.looks {
         match &seen.holder {
             Some(holder) => place(holder.token, Phase::Held, *span, LOOK_AT_HOLDER),
-            None => place(seen.last_token, Phase::Free, *span, "a look at the free lock"),
+            None => place(seen.last_token, Phase::Free, *span, "a read of the free lock"),
         }
     }
     placed.sort_by_key(|operation| (operation.token, operation.phase, operation.span.invoke_ns));
@@ -200,7 +200,7 @@ fn placed(lock: &Lock) -> Vec<Placed> {
 fn holds(lock: &Lock) -> HashMap<u64, Hold> {
     let mut holds: HashMap<u64, Hold> = HashMap::new();
     for attempt in &lock.attempts {
-        // One that may be lost when it is answered is no promise.
+        // A grant that may already have expired when the response arrives promises no duration.
         if let Some(granted) = attempt.granted.filter(|granted| granted.expires_in_ms > 0) {
             holds.entry(granted.token).or_default().ttl_ns = Some(attempt.asked.ttl_ms * MS);
         }
@@ -232,7 +232,7 @@ fn holds(lock: &Lock) -> HashMap<u64, Hold> {
     holds
 }
 
-/// Nobody is told that his lock is lost before it can be.
+/// Checks that no holder is told that its lock is lost before the hold can have ended.
 fn check_lost(name: &str, lock: &Lock, ends: &Ends, judgement: &mut Judgement) {
     let lost = lock
         .uses
@@ -251,7 +251,7 @@ fn check_lost(name: &str, lock: &Lock, ends: &Ends, judgement: &mut Judgement) {
     }
 }
 
-/// In the store's own order, guarded writes go with the tokens.
+/// Checks that the tokens of guarded writes never decrease in revision order.
 fn check_revs(name: &str, lock: &Lock, judgement: &mut Judgement) {
     let mut writes: Vec<(u64, u64, u64)> = Vec::new();
     for used in &lock.uses {
@@ -264,15 +264,15 @@ fn check_revs(name: &str, lock: &Lock, judgement: &mut Judgement) {
         let ((_, before, earlier), (rev, token, index)) = (pair[0], pair[1]);
         if token < before {
             judgement.violation(format_args!(
-                "written behind a greater token: event {index}, under token {token} of {name}, has rev {rev}, behind event \
-                 {earlier} under token {before}"
+                "written behind a greater token: event {index}, under token {token} of {name}, has rev {rev}, after \
+                 event {earlier} under token {before}"
             ));
         }
     }
 }
 
-/// Tokens grow with every grant of every lock. Two locks that become free in one entry of the log get equal ones: that is
-/// counted.
+/// Checks that tokens grow with every grant, across all locks. Two locks that are granted in the same log entry may get
+/// the same token, which is only counted.
 pub(super) fn check_tokens(locks: &BTreeMap<String, Lock>, judgement: &mut Judgement) {
     let mut grants: Vec<(u64, Span, &str)> = Vec::new();
     for (name, lock) in locks {
@@ -291,14 +291,14 @@ pub(super) fn check_tokens(locks: &BTreeMap<String, Lock>, judgement: &mut Judge
     for (token, span, name) in grants {
         match before {
             Some((other, of)) if other == token && of == name => judgement.violation(format_args!(
-                "given twice: event {} got token {token} of {name}, which somebody had before",
+                "given twice: event {} got token {token} of {name}, which was already granted",
                 span.index
             )),
             Some((other, _)) if other == token => shared += 1,
             _ => {}
         }
         before = Some((token, name));
-        // Within one lock, the order of its tokens was judged above.
+        // The order of tokens within one lock is checked by `check`.
         if let Some((later, other)) = latest
             && later.invoke_ns > span.complete_ns
             && other != name

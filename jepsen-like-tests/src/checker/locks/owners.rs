@@ -1,4 +1,4 @@
-//! Who waits, who holds, and who is gone: each attempt goes that way once.
+//! Checks that each attempt only moves forward, from waiting to holding to gone, and that waiters are served in order.
 
 use std::collections::{HashMap, HashSet};
 
@@ -14,7 +14,7 @@ enum Stage {
     Gone,
 }
 
-/// What was known from some moment on.
+/// A fact about the lock's owners, known once an operation has ended.
 enum Fact<'a> {
     Of(&'a str, Stage),
     Look(&'a Seen),
@@ -52,10 +52,10 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
             if known.get(owner).is_some_and(|known| *known > stage) {
                 let (was, is) = (known[owner], stage);
                 judgement.violation(format_args!(
-                    "back again: event {} sees that {owner} {} {name}, after he {}",
+                    "back again: event {} sees that {owner} {} {name}, after it {}",
                     span.index,
                     if is == Stage::Holds { "holds" } else { "waits for" },
-                    if was == Stage::Gone { "was gone" } else { "had it" }
+                    if was == Stage::Gone { "was gone" } else { "held the lock" }
                 ));
             }
         }
@@ -64,7 +64,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
                 && *token != holder.token
             {
                 judgement.violation(format_args!(
-                    "two tokens: event {} sees that {} holds {name} with token {}; he was told {token}",
+                    "two tokens: event {} sees that {} holds {name} with token {}; its grant had {token}",
                     span.index, holder.owner, holder.token
                 ));
             }
@@ -75,7 +75,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
     }
 }
 
-/// Of those who waited before, the first is served first; who is gone does not count.
+/// Checks that the holder did not overtake a waiter that was ahead of it and is still waiting.
 fn check_turn(name: &str, span: &Span, before: &Seen, now: &Seen, owner: &str, judgement: &mut Judgement) {
     let Some(place) = before.queue.iter().position(|waiter| waiter == owner) else {
         return;
@@ -83,7 +83,7 @@ fn check_turn(name: &str, span: &Span, before: &Seen, now: &Seen, owner: &str, j
     let still: HashSet<&String> = now.queue.iter().collect();
     if let Some(passed) = before.queue[..place].iter().find(|waiter| still.contains(waiter)) {
         judgement.violation(format_args!(
-            "out of turn: event {} sees that {owner} holds {name}, and {passed}, who was before him, still waits",
+            "out of turn: event {} sees that {owner} holds {name}, but {passed} queued earlier and still waits",
             span.index
         ));
     }
@@ -99,7 +99,7 @@ fn owners(seen: &Seen) -> impl Iterator<Item = (&str, Stage)> {
     holder.chain(seen.queue.iter().map(|owner| (owner.as_str(), Stage::Waits)))
 }
 
-/// The token that each owner was told.
+/// Returns the token that each owner received with its grant.
 fn tokens(lock: &Lock) -> HashMap<&str, u64> {
     let granted = lock
         .attempts

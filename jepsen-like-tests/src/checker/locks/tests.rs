@@ -1,4 +1,5 @@
-//! Histories of locks that kept their promises, and others, each with exactly one fault. Times are milliseconds.
+//! Tests of the lock checker, with valid histories and histories that have exactly one fault. Times are in
+//! milliseconds.
 
 use serde_json::{Value, json};
 
@@ -98,7 +99,7 @@ impl History {
             .expect("the history is well-formed")
     }
 
-    /// What was found, without the rest of each sentence.
+    /// Returns the kind of each violation: the text before the colon.
     fn violations(&self) -> Vec<String> {
         let violations = self.check().violations;
         let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
@@ -110,7 +111,8 @@ fn under(token: u64) -> Value {
     json!(Under { token, ttl_ms: None })
 }
 
-/// Ann holds the lock, renews and gives it back; bob gets it while cid waits, and loses it; cid gets it.
+/// Returns a valid history. Ann acquires, renews and releases the lock. Bob gets it while Cid waits. Bob's hold
+/// expires, and Cid gets the lock.
 fn good() -> History {
     let mut history = History::default();
     history
@@ -129,7 +131,7 @@ fn good() -> History {
         .release((120, 310), 3, Kind::Ok)
         .grant((130, 460), "cid", 9)
         .look((311, 312), Some(("bob", 7)), &["cid"], 7)
-        // The ttl of bob's grant, which was not before 120, is over at 220.
+        // Bob's grant was at 120 at the earliest, so its ttl can have expired from 220 on.
         .renewed_in_vain((320, 330), 7)
         .look((455, 458), Some(("cid", 9)), &[], 9)
         .fence((462, 463), 9, Kind::Ok)
@@ -176,7 +178,8 @@ fn a_grant_before_the_ttl_is_over_is_found() {
     );
 }
 
-/// Of a leader whose disk hung: the grant was proposed, seen by nobody for long, and its ttl was over soon after.
+/// This happens when the leader's disk hangs: the grant is proposed, stays invisible for a long time, and expires soon
+/// after it becomes visible.
 #[test]
 fn a_look_before_the_grant_says_nothing_of_when_it_was_proposed() {
     let mut history = History::default();
@@ -229,7 +232,7 @@ fn a_renewal_of_unknown_outcome_may_come_after_one_that_was_done() {
 
 #[test]
 fn a_hold_begins_not_before_the_one_before_it_ends() {
-    // Bob asked at 15 and was granted at 110 at the earliest, so he holds it until 210.
+    // Bob asked at 15 but was granted the lock at 110 at the earliest, so the hold lasts until at least 210.
     let mut history = History::default();
     history
         .grant((10, 20), "ann", 3)
@@ -254,7 +257,7 @@ fn a_release_of_unknown_outcome_ends_a_hold() {
     assert_eq!(
         history.violations(),
         ["granted too early"],
-        "not before it was asked for"
+        "a release cannot take effect before its request"
     );
 }
 
@@ -274,7 +277,7 @@ fn tokens_against_time_are_found() {
     let mut history = good();
     history.grant((950, 960), "eve", 8);
     assert!(!history.violations().is_empty());
-    // Of another lock.
+    // The smaller token is for a different lock.
     let mut script = good();
     script.processes += 1;
     let asked = json!({ "owner": "eve", "ttl_ms": TTL, "wait_ms": 0 });
@@ -296,14 +299,14 @@ fn a_token_that_was_given_twice_is_found() {
 
 #[test]
 fn a_stale_token_that_is_good_is_found() {
-    // By one who knows that he does not hold it any more, so that nothing is said of how long he does.
+    // Ann's grant promises no duration, so only the write under the stale token can cause a violation.
     let mut history = History::default();
     history.attempt((10, 20), "ann", Kind::Ok).value(json!(Granted {
         token: 3,
         expires_in_ms: 0
     }));
     history.grant((30, 50), "bob", 4).write((60, 70), 3, 9);
-    // The grant of 4 stands behind what was done under 3.
+    // The grant of token 4 must follow every operation under token 3.
     assert_eq!(history.violations(), ["granted too early"]);
 }
 
@@ -320,7 +323,7 @@ fn what_is_done_under_a_token_before_it_can_be_held_is_found() {
 #[test]
 fn a_write_behind_a_greater_token_is_found() {
     let mut history = good();
-    // Both may have been at once, by the clocks; the store says in which order they were.
+    // The two writes overlap in time, so only their revs show their order.
     history.write((440, 500), 9, 20).write((125, 500), 7, 21);
     assert_eq!(history.violations(), ["written behind a greater token"]);
 }

@@ -1,16 +1,16 @@
-//! The register checker: is each register, an entity with a `rev`, what one copy would have been?
+//! The register checker. It verifies that each register (an entity with a `rev`) is linearizable.
 //!
-//! A register exposes its order: every acknowledged write says its rev, every read the rev that it saw. So
-//! linearizability needs no search. A write stands at its rev, a read right behind the write that it saw; in that
-//! order each operation must find a moment, not before that of the operation before it, between its own beginning and
-//! end. The earliest such moment is `max(the moment before, its beginning)`: one sweep decides. A write of unknown
-//! outcome that somebody read counts, without an end; one that nobody saw is dropped.
+//! Every acknowledged write returns its rev, and every read returns the rev that it saw, so the order is known without
+//! a search. Writes are ordered by rev, and a read comes right after the write that it saw. In that order, each
+//! operation must take effect between its own start and end, and no earlier than the previous operation. The earliest
+//! such moment is `max(previous moment, own start)`, so a single sweep decides. A write of unknown outcome is included,
+//! without an end time, if some read saw it. Otherwise it is dropped.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
 //! | `register.read` | register | | `ok`: `value` and `rev` seen |
-//! | `register.write` | register | `value`: a text that is written once | `ok`: `rev` |
-//! | `register.cas` | register | `value`: `{"if_rev": N, "value": text}` | `ok`: `rev`; `fail` with `rev`: refused, the register was not at that rev; `fail` without: not asked |
+//! | `register.write` | register | `value`: a unique text | `ok`: `rev` |
+//! | `register.cas` | register | `value`: `{"if_rev": N, "value": text}` | `ok`: `rev`; `fail` with `rev`: refused, the register was not at that rev; `fail` without `rev`: failed before the comparison |
 
 mod operations;
 mod sweep;
@@ -28,7 +28,7 @@ use crate::history::Event;
 pub const READ: &str = "register.read";
 pub const WRITE: &str = "register.write";
 pub const CAS: &str = "register.cas";
-/// All of these operations.
+/// The prefix of all operation names above.
 pub const PREFIX: &str = "register.";
 
 #[derive(Debug, Clone, Copy, Default)]

@@ -1,4 +1,4 @@
-//! What the history says of each register.
+//! Groups the operations of a history by register.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -10,19 +10,19 @@ use crate::checker::operation::Outcome;
 use crate::checker::pairs::{Pair, pairs};
 use crate::history::Event;
 
-/// By name.
+/// All registers, by name.
 pub type Registers = BTreeMap<String, Register>;
 
-/// A write whose place in the order is known.
+/// A write whose rev is known.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Write {
     pub index: u64,
     pub value: String,
-    /// What a compare-and-set asked for.
+    /// The rev that a compare-and-set expected. `None` for a plain write.
     pub if_rev: Option<u64>,
     pub rev: u64,
     pub invoke_ns: u64,
-    /// None: its outcome was unknown, and somebody read what it wrote.
+    /// `None` if the write's outcome was unknown but a read saw its value.
     pub complete_ns: Option<u64>,
 }
 
@@ -41,7 +41,7 @@ pub struct Read {
     pub complete_ns: u64,
 }
 
-/// A compare-and-set that was told that the register is not at this rev.
+/// A compare-and-set that was refused because the register was not at `if_rev`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refused {
     pub index: u64,
@@ -50,14 +50,14 @@ pub struct Refused {
     pub complete_ns: u64,
 }
 
-/// A write of unknown outcome that nobody saw.
+/// A write of unknown outcome that no read saw.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unseen {
     pub if_rev: Option<u64>,
     pub invoke_ns: u64,
 }
 
-/// Everything that happened to one register.
+/// All operations on one register.
 #[derive(Debug, Clone, Default)]
 pub struct Register {
     pub writes: Vec<Write>,
@@ -67,7 +67,7 @@ pub struct Register {
 }
 
 impl Register {
-    /// Whether a write that nobody saw may be the reason of this refusal.
+    /// Returns whether a write that no read saw could explain this refusal.
     pub fn may_be_due_to_unseen(&self, refused: &Refused) -> bool {
         let may = |unseen: &Unseen| {
             unseen.invoke_ns <= refused.complete_ns && unseen.if_rev.is_none_or(|rev| rev == refused.if_rev)
@@ -82,10 +82,10 @@ struct CompareAndSet {
     value: String,
 }
 
-/// Writes of unknown outcome, before it is known which of them were seen.
+/// Writes of unknown outcome, by register and value, before they are matched with reads.
 type Unknown = HashMap<(String, String), Write>;
 
-/// Sorts the history by register. An error: it cannot be judged.
+/// Groups the history by register. Fails if the history is malformed.
 pub fn registers(events: &[Event]) -> Result<Registers> {
     let mut registers = Registers::new();
     let mut unknown = Unknown::new();
@@ -131,7 +131,7 @@ fn add(
                     complete_ns: pair.complete_ns(),
                 });
             }
-            // A read that was not answered says nothing.
+            // A failed read reveals nothing.
             return Ok(());
         }
         WRITE => (None, pair.asked()?),
@@ -142,7 +142,7 @@ fn add(
         other => bail!("unknown operation {other}"),
     };
     if let Some(before) = values.insert((name.clone(), value.clone()), index) {
-        bail!("{value:?} was written by event {before} already; a retry belongs to its write");
+        bail!("{value:?} was written by event {before} already; a retry is not a new operation");
     }
     let write = Write {
         index,

@@ -1,13 +1,13 @@
-//! The rules over one register, and over the writes of all: revs are those of the whole store.
+//! Checks each register, and the order of writes across registers, whose revs all come from one counter.
 
 use std::collections::{BTreeMap, HashMap};
 
 use super::operations::{Register, Registers, Write};
 use crate::checker::Judgement;
 
-/// An operation at its place in the order.
+/// An operation with its position in the linearization order.
 struct Placed {
-    /// Twice the rev for a write, one more for a read of it.
+    /// The sort key: `2 * rev` for a write, and `2 * rev + 1` for a read.
     place: u64,
     index: u64,
     invoke_ns: u64,
@@ -38,13 +38,13 @@ pub(super) fn check_register(name: &str, register: &Register, judgement: &mut Ju
     placed.sort_by_key(|operation| (operation.place, operation.invoke_ns));
     let earliest = sweep(&placed, |index, before| {
         judgement.violation(format_args!(
-            "not linearizable: of register {name}, event {index} ended before event {before} began, yet stands after it"
+            "not linearizable: in register {name}, event {index} ended before event {before} began, but must follow it"
         ));
     });
     check_refusals(name, register, &placed, &earliest, judgement);
 }
 
-/// Writes of different registers stand in one order too.
+/// Checks that the revs of writes to different registers are unique and agree with real time.
 pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
     let mut placed: Vec<(Placed, &str)> = Vec::new();
     for (name, register) in registers {
@@ -68,7 +68,7 @@ pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
         .collect();
     let placed: Vec<Placed> = placed.into_iter().map(|(operation, _)| operation).collect();
     sweep(&placed, |index, before| {
-        // Those of one register were told above.
+        // Violations within one register are reported by `check_register`.
         if names[&index] != names[&before] {
             judgement.violation(format_args!(
                 "revs against time: event {index}, a write to {}, ended before event {before}, a write to {}, began, \
@@ -79,8 +79,8 @@ pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
     });
 }
 
-/// The earliest moment at which each operation can stand. Tells each one that ended before, and which operation's
-/// beginning it ended before.
+/// Returns the earliest moment at which each operation can take effect. For each operation that ended before that
+/// moment, calls `too_late` with its event index and that of the operation that set the moment.
 fn sweep(placed: &[Placed], mut too_late: impl FnMut(u64, u64)) -> Vec<u64> {
     let (mut moment, mut set_by) = (0, 0);
     let mut earliest = Vec::with_capacity(placed.len());
@@ -96,7 +96,7 @@ fn sweep(placed: &[Placed], mut too_late: impl FnMut(u64, u64)) -> Vec<u64> {
     earliest
 }
 
-/// A read shows what was written at the rev that it shows.
+/// Checks that each read returns the value that was written at the rev it reports.
 fn check_values(name: &str, register: &Register, judgement: &mut Judgement) {
     let by_rev: HashMap<u64, &Write> = register.writes.iter().map(|write| (write.rev, write)).collect();
     let by_value: HashMap<&str, &Write> = register
@@ -123,7 +123,7 @@ fn check_values(name: &str, register: &Register, judgement: &mut Judgement) {
     }
 }
 
-/// What succeeded on a rev stands right behind it.
+/// Checks that each successful compare-and-set directly follows the write whose rev it expected.
 fn check_conditions(name: &str, register: &Register, judgement: &mut Judgement) {
     let mut before = None;
     for write in &register.writes {
@@ -140,11 +140,11 @@ fn check_conditions(name: &str, register: &Register, judgement: &mut Judgement) 
     }
 }
 
-/// Who was refused because the register is not at his rev must find a moment at which it was not: before the write of
-/// that rev, at the latest, or behind the next write, at the earliest.
+/// Checks that each refused compare-and-set can have run while the register was not at the expected rev: either before
+/// the write of that rev, or after the next write.
 fn check_refusals(name: &str, register: &Register, placed: &[Placed], earliest: &[u64], judgement: &mut Judgement) {
     let mut explained_by_unseen = 0;
-    // By rev of each write: the latest moment at which it can stand, and the earliest one of the next write.
+    // For each write's rev: the latest moment of that write, and the earliest moment of the next write.
     let mut around: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
     let (mut latest, mut next) = (u64::MAX, u64::MAX);
     for (operation, earliest) in placed.iter().zip(earliest).rev() {
@@ -155,7 +155,7 @@ fn check_refusals(name: &str, register: &Register, placed: &[Placed], earliest: 
         }
     }
     for refused in &register.refused {
-        // A rev that nobody is known to have written cannot be judged.
+        // Skip a refusal whose rev belongs to no known write.
         let Some((latest, next)) = around.get(&refused.if_rev) else {
             continue;
         };

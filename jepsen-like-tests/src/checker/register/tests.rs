@@ -1,4 +1,4 @@
-//! Histories that one register could have made, and others, each with exactly one fault.
+//! Tests of the register checker, with valid histories and histories that have exactly one fault.
 
 use serde_json::json;
 
@@ -6,7 +6,7 @@ use super::*;
 use crate::checker::testing::Script;
 use crate::history::Kind;
 
-/// Operations on registers, in whole units of time. Each has a process of its own.
+/// Builds a history of register operations, with integer times. Each operation has its own process.
 #[derive(Debug, Default)]
 struct History {
     script: Script,
@@ -61,7 +61,7 @@ impl History {
         RegisterChecker.check(&events).expect("the history is well-formed")
     }
 
-    /// What was found, without the rest of each sentence.
+    /// Returns the kind of each violation: the text before the colon.
     fn violations(&self) -> Vec<String> {
         let violations = self.check().violations;
         let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
@@ -73,7 +73,7 @@ fn good() -> History {
     let mut history = History::default();
     history
         .write("k", (0, 5), "a", 3)
-        // Two at once, in the order of their revs, whoever was answered first.
+        // Two concurrent writes. Their revs decide the order, not their response times.
         .write("k", (10, 20), "c", 6)
         .write("k", (11, 19), "b", 5)
         .read("k", (12, 18), "a", 3)
@@ -191,7 +191,7 @@ fn a_refusal_without_a_reason_is_found() {
         .refused("k", (2, 3), 1, "b")
         .write("k", (4, 5), "c", 2);
     assert_eq!(history.violations(), ["refused wrongly"]);
-    // A read that still saw it, after the refusal, puts the next write behind it.
+    // A read after the refusal still sees rev 1, so the next write cannot explain the refusal.
     let mut history = History::default();
     history
         .write("k", (0, 1), "a", 1)
@@ -225,7 +225,7 @@ fn a_history_that_cannot_be_judged_is_an_error() {
     }
 }
 
-/// A checker that compared all pairs of these operations would not end before the test's time-out.
+/// Guards against quadratic run time: comparing all pairs of these operations would exceed the test's time-out.
 #[test]
 fn a_long_history_is_decided() {
     let mut history = History::default();

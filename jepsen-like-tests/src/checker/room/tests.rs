@@ -1,14 +1,16 @@
-//! Hand-made histories: good ones pass, and each kind of violation is found, alone.
+//! Tests of the room checker with handwritten histories: valid ones pass, and each kind of violation is detected.
 
 use std::fmt::Write;
 
 use super::*;
 use crate::history;
 
-/// A history in a short notation, one operation a line, for one room:
-/// `send TEXT BEGIN-END -> SEQ`, `send TEXT BEGIN-END failed`, `send TEXT BEGIN- unknown`,
-/// `batch TEXT,TEXT BEGIN-END -> SEQ,SEQ` and as for sends, `read BEGIN-END -> SEQ:TEXT …` (or `-> empty`),
-/// `drain NODE -> SEQ:TEXT …`, and `drain NODE same NODE HASH` for a room that is that of another node.
+/// Checks a history of one room, written with one operation per line:
+///
+/// - `send TEXT BEGIN-END -> SEQ`, `send TEXT BEGIN-END failed` or `send TEXT BEGIN- unknown`
+/// - `batch TEXT,TEXT BEGIN-END -> SEQ,SEQ`, or `failed` or `unknown` as for a send
+/// - `read BEGIN-END -> SEQ:TEXT …` or `read BEGIN-END -> empty`
+/// - `drain NODE -> SEQ:TEXT …`, or `drain NODE same NODE HASH` if the room equals that of another node
 fn judge(scenario: &str) -> Vec<Violation> {
     verdict(scenario).violations
 }
@@ -17,7 +19,7 @@ fn verdict(scenario: &str) -> Verdict {
     let events = history::read(&events(scenario)).expect("the notation makes well-formed lines");
     let mut verdicts = check(&events).expect("the history can be judged");
     assert_eq!(verdicts.len(), 1);
-    verdicts.remove("r").expect("all is about one room")
+    verdicts.remove("r").expect("the scenario has one room")
 }
 
 fn events(scenario: &str) -> String {
@@ -41,7 +43,7 @@ fn events(scenario: &str) -> String {
             "batch" => format!(r#","value":{:?}"#, words[1].split(',').collect::<Vec<_>>()),
             _ => String::new(),
         };
-        // A drain comes after everything.
+        // A drain happens after all other operations.
         let (begin, end) = if f == "drain" {
             ("1000", "1001")
         } else {
@@ -53,7 +55,7 @@ fn events(scenario: &str) -> String {
                 out,
                 r#"{{"index":{index},"process":{process},"type":"{kind}","f":"{f}","key":"r","time_ns":{time}{rest}}}"#
             )
-            .expect("a string takes everything");
+            .expect("writing to a string cannot fail");
         };
         event(0, "invoke", &value, begin);
         match (f, rest) {
@@ -300,7 +302,7 @@ fn a_stale_read_is_not_linearizable() {
          read 21-30 -> 1:a
          drain 1 -> 1:a 2:b",
     );
-    // The read stands before b in the order, but b had ended before the read began.
+    // The read is ordered before b, but b ended before the read began.
     assert_eq!(found, [Violation::NotLinearizable { index: 2, before: 4 }]);
 }
 
@@ -438,7 +440,7 @@ fn other_operations_are_passed_over_and_count_for_nothing() {
     assert!(judgement.counts.values().all(|count| *count == 0), "{judgement:?}");
 }
 
-/// A history of a million operations: reads and sends in turn, eight at a time, over some rooms; one send is lost.
+/// Checks a million operations, alternating between sends and reads in ten rooms. One message is lost.
 #[test]
 fn a_million_operations_are_judged() {
     use serde_json::json;
@@ -504,7 +506,7 @@ fn a_million_operations_are_judged() {
         "{:?}",
         judgement.violations
     );
-    // The read after it showed it as well.
+    // The second violation is the read that saw the lost message.
     assert_eq!(judgement.violations_total, 2, "{:?}", judgement.violations);
     assert_eq!(judgement.counts["reads"], OPERATIONS / 2);
 }

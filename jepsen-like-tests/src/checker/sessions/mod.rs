@@ -1,12 +1,13 @@
-//! The session checker: does who carries his position from node to node see time go forward?
+//! The session checker. It verifies monotonic reads and read-your-writes for a client that passes its position from
+//! node to node.
 //!
-//! A session is one process. Each of its reads of a key must be at the rev of its reads and writes of that key before,
-//! or a later one, on whatever node and at whatever level.
+//! A session is one process of the history. A read of a key must return a rev at least as high as the session's earlier
+//! reads and writes of that key, on any node and at any consistency level.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
-//! | `session.read` | what is read | | `ok`: `value` and `rev` seen, `node` |
-//! | `session.write` | what is written | `value`: a text that is written once | `ok`: `rev` |
+//! | `session.read` | the key read | | `ok`: `value` and `rev` seen, `node` |
+//! | `session.write` | the key written | `value`: a unique text | `ok`: `rev` |
 
 #[cfg(test)]
 mod tests;
@@ -22,13 +23,13 @@ use crate::history::{Event, Process};
 
 pub const READ: &str = "session.read";
 pub const WRITE: &str = "session.write";
-/// All of these operations.
+/// The prefix of all operation names above.
 pub const PREFIX: &str = "session.";
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Sessions;
 
-/// What a session knows of one key.
+/// The highest rev that a session has seen for one key, and the operation that saw it.
 struct Known {
     rev: u64,
     index: u64,
@@ -41,7 +42,7 @@ impl Checker for Sessions {
     }
 
     fn about(&self) -> &'static str {
-        "who carries his position to any node reads what he wrote, and never what is older than what he read"
+        "a client that passes its position to any node reads its own writes, and its reads never go back in time"
     }
 
     fn needs(&self) -> &'static [&'static str] {
@@ -81,7 +82,7 @@ impl Checker for Sessions {
             let before = texts.entry((key, rev)).or_insert_with(|| text.clone());
             if *before != text {
                 judgement.violation(format_args!(
-                    "two values: {key} is {before:?} and, to event {index}, {text:?}, both at rev {rev}"
+                    "two values: {key} was {before:?} at rev {rev}, but event {index} has {text:?} at that rev"
                 ));
             }
             if let Some(known) = known.get(&(process, key))

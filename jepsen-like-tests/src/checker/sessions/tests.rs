@@ -19,7 +19,7 @@ fn good() -> Script {
     let mut script = Script::default();
     write(&mut script, 1, 0, "a", 1);
     read(&mut script, 1, 2, 1, "a", 1);
-    // Another session may be behind.
+    // Session 1 may still read the old value after another session's write.
     write(&mut script, 2, 4, "b", 5);
     read(&mut script, 1, 6, 2, "a", 1);
     read(&mut script, 1, 8, 3, "b", 5);
@@ -27,7 +27,7 @@ fn good() -> Script {
     script
 }
 
-/// What was found, without the rest of each sentence.
+/// Returns the kind of each violation: the text before the colon.
 fn violations(script: &Script) -> Vec<String> {
     let judgement = Sessions.check(&script.events()).expect("the history is well-formed");
     let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();

@@ -1,4 +1,4 @@
-//! The rules over one connection.
+//! Checks the frames that one stream connection delivered.
 
 use std::collections::BTreeSet;
 
@@ -6,13 +6,14 @@ use super::told::Told;
 use super::{Begin, Frame};
 use crate::checker::Judgement;
 
-/// How far a connection has come.
+/// The progress of one connection.
 struct Progress {
-    /// The last message.
+    /// The seq of the last delivered message.
     seq: u64,
-    /// The rev behind which everything has its place; none while it is not known.
+    /// The rev that all further changes must exceed. `None` while it is unknown.
     rev: Option<u64>,
-    /// From where on no edit may be missing: where an id stood, or the first bookmark after a replay.
+    /// The rev after which no edit may be missing: that of the `Last-Event-ID`, or of the first bookmark after a
+    /// replay.
     whole_from: Option<u64>,
     edits: BTreeSet<u64>,
     bookmark: Option<u64>,
@@ -47,7 +48,7 @@ pub(super) fn check_connection(
             if progress.bookmark.is_some_and(|bookmark| rev <= bookmark) {
                 judgement.violation(format_args!(
                     "behind a bookmark: the connection of event {index} to {room} delivered rev {rev} after a bookmark \
-                     said that it had all of it up to rev {}",
+                     had confirmed all changes up to rev {}",
                     progress.bookmark.unwrap_or_default()
                 ));
             } else if progress.rev.is_some_and(|before| rev <= before) {
@@ -79,7 +80,7 @@ pub(super) fn check_connection(
             Frame::Redact { .. } | Frame::Other { .. } => {}
         }
     }
-    // Everything has its place in the order of revs: what lies before the last one has been passed.
+    // Changes arrive in rev order, so every edit up to the last delivered rev must have been delivered.
     if let (Some(from), Some(to)) = (progress.whole_from, progress.rev.max(progress.bookmark)) {
         for (rev, asked) in told.edits_between(from, to) {
             if !progress.edits.contains(&rev) {

@@ -1,9 +1,10 @@
-//! The stream checker: does each connection to a room's stream deliver what the room holds, once and in order?
+//! The stream checker. It verifies that each connection to a room's stream delivers the room's changes once and in
+//! order.
 //!
-//! A connection begins behind a seq (`?after=`) or behind an event that another connection delivered (`Last-Event-ID`),
-//! on any node. From there its messages must be +1, +1, … with the texts of the room. Edits must come in the order of
-//! their revs, none left out. A bookmark says that all before it was delivered: nothing before it may be missing then,
-//! or come later.
+//! A connection starts on any node, either after a seq (`?after=`) or after an event that another connection delivered
+//! (`Last-Event-ID`). Its messages must have consecutive seqs and the right texts. Edits must arrive in rev order, with
+//! none missing. A bookmark promises that all earlier changes were delivered, so none of them may be missing or arrive
+//! later.
 //!
 //! | `f` | `key` | beginning | end |
 //! |---|---|---|---|
@@ -36,17 +37,17 @@ pub const EDIT: &str = "stream.edit";
 pub const REDACT: &str = "stream.redact";
 pub const READ: &str = "stream.read";
 pub const DRAIN: &str = "stream.drain";
-/// All of these operations.
+/// The prefix of all operation names above.
 pub const PREFIX: &str = "stream.";
 
-/// Where a connection begins.
+/// The point at which a connection starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "by")]
 pub enum Begin {
-    /// Messages behind this seq come first, then what happens from then on.
+    /// Replays the messages after this seq, then delivers live changes.
     Seq { after: u64 },
-    /// Everything behind an event that was delivered before. `after`: the last message delivered up to it. `rev`:
-    /// that of the event; none for a message, whose place is that of its sending.
+    /// Resumes after an event that was delivered earlier. `after` is the seq of the last message up to that event.
+    /// `rev` is the event's rev, or `None` if the event was a message, in which case the rev of its send applies.
     Id { after: u64, rev: Option<u64> },
 }
 
@@ -58,11 +59,11 @@ impl Begin {
     }
 }
 
-/// What was delivered.
+/// One item that a stream delivered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Frame {
-    /// No text: redacted by now.
+    /// A message. `text` is `None` if the message was redacted before delivery.
     Message {
         seq: u64,
         text: Option<String>,
@@ -89,7 +90,7 @@ pub enum Frame {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Streams;
 
-/// Of one room.
+/// The operations on one room.
 #[derive(Debug, Default)]
 struct Room<'a> {
     told: Told,
@@ -97,7 +98,7 @@ struct Room<'a> {
     drains: Vec<(u64, Page)>,
 }
 
-/// Seqs and texts; none where the content is gone.
+/// A room's seqs and texts. The text is `None` for a redacted message.
 type Page = Vec<(u64, Option<String>)>;
 
 impl Checker for Streams {
@@ -106,7 +107,7 @@ impl Checker for Streams {
     }
 
     fn about(&self) -> &'static str {
-        "each connection delivers what the room holds, +1 by +1, and goes on behind what was delivered before"
+        "each connection delivers the room's messages in order and without gaps, and resumes at the right point"
     }
 
     fn needs(&self) -> &'static [&'static str] {
@@ -141,7 +142,7 @@ fn rooms(events: &[Event]) -> Result<BTreeMap<String, Room<'_>>> {
                 .told
                 .add(&pair)
                 .with_context(|| format!("event {}", pair.index()))?,
-            // A connection that did not begin has delivered nothing.
+            // Skip connections that never opened and final reads that failed.
             READ | DRAIN if !is_done => {}
             READ => room.reads.push(pair),
             DRAIN => {
@@ -155,7 +156,7 @@ fn rooms(events: &[Event]) -> Result<BTreeMap<String, Room<'_>>> {
         }
     }
     for room in rooms.values_mut() {
-        // Nodes that differ are told; the rest is judged by the longest.
+        // Differences between nodes are reported separately. All other checks use the longest copy.
         if let Some((_, page)) = room.drains.iter().max_by_key(|(_, page)| page.len()) {
             room.told.complete(page);
         }
@@ -178,13 +179,13 @@ fn count(judgement: &mut Judgement, begin: &Begin, frames: &[Frame]) {
     }
 }
 
-/// All nodes hold the same room, without gaps, with everything that was acknowledged.
+/// Checks that all nodes have the same room, without gaps and with every acknowledged message.
 fn check_drains(name: &str, room: &Room<'_>, judgement: &mut Judgement) {
     let (first_node, first) = &room.drains[0];
     for (node, page) in &room.drains {
         if page != first {
             judgement.violation(format_args!(
-                "diverged: nodes {first_node} and {node} have different rooms {name}"
+                "diverged: nodes {first_node} and {node} have different contents for room {name}"
             ));
         }
         for (place, (seq, _)) in page.iter().enumerate() {
@@ -200,7 +201,7 @@ fn check_drains(name: &str, room: &Room<'_>, judgement: &mut Judgement) {
     for (seq, index) in room.told.acknowledged() {
         if seq > room.told.last_seq() {
             judgement.violation(format_args!(
-                "lost: event {index} was acknowledged at seq {seq} of {name}, which ends before"
+                "lost: event {index} was acknowledged at seq {seq} of {name}, but the room ends before that seq"
             ));
         }
     }

@@ -1,4 +1,4 @@
-//! Connections as they should be, and others, each with exactly one fault.
+//! Tests of the stream checker, with valid connections and connections that have exactly one fault.
 
 use serde_json::json;
 
@@ -6,8 +6,8 @@ use super::*;
 use crate::checker::testing::Script;
 use crate::history::Kind;
 
-/// A room with five messages, seq n sent at rev 10 n; the fourth is of unknown outcome. Seq 2 was edited at rev 35 and at
-/// rev 55, seq 3 redacted at rev 45.
+/// Returns a room with five messages, where seq n was sent at rev 10 × n. The fourth send has an unknown outcome. Seq 2
+/// was edited at revs 35 and 55, and seq 3 was redacted at rev 45.
 fn room() -> Script {
     let mut script = Script::default();
     for seq in 1..=5_u64 {
@@ -69,7 +69,7 @@ fn judge(connections: &[(Begin, Vec<Frame>)]) -> Judgement {
     Streams.check(&script.events()).expect("the history is well-formed")
 }
 
-/// What was found in this connection, without the rest of each sentence.
+/// Returns the kind of each violation in this connection: the text before the colon.
 fn violations(begin: Begin, frames: &[Frame]) -> Vec<String> {
     let judgement = judge(&[(begin, frames.to_vec())]);
     let kind = |violation: &String| violation.split(':').next().unwrap_or_default().to_owned();
@@ -81,7 +81,7 @@ fn good_connections_pass_and_are_counted() {
     let redacted = Frame::Message { seq: 3, text: None };
     let redact = Frame::Redact { seq: 3, rev: 45 };
     let judgement = judge(&[
-        // Read as it happened.
+        // A connection that follows the room live.
         (
             by_seq(0),
             vec![
@@ -92,7 +92,7 @@ fn good_connections_pass_and_are_counted() {
                 edit(2, 35, "m2 one"),
             ],
         ),
-        // On behind the edit; the edit shows a later text.
+        // Resumes after the first edit.
         (
             by_id(3, Some(35)),
             vec![
@@ -103,7 +103,7 @@ fn good_connections_pass_and_are_counted() {
                 edit(2, 55, "m2 two"),
             ],
         ),
-        // On behind a message.
+        // Resumes after a message. The edit at rev 35 already shows the later text.
         (
             by_id(1, None),
             vec![
@@ -113,7 +113,7 @@ fn good_connections_pass_and_are_counted() {
                 message(4, "m4"),
             ],
         ),
-        // A replay of what is long over, without the edits.
+        // A replay of old messages, which omits the edit events.
         (
             by_seq(1),
             vec![
@@ -150,7 +150,7 @@ fn a_gap_is_found() {
 
 #[test]
 fn a_duplicate_is_found() {
-    // Of the one whose rev nobody was told.
+    // Repeats the message whose send has an unknown outcome, and so an unknown rev.
     assert_eq!(
         violations(by_id(4, None), &[message(4, "m4"), message(5, "m5")]),
         ["duplicate"]
@@ -196,7 +196,7 @@ fn an_order_that_is_not_that_of_revs_is_found() {
     assert_eq!(
         violations(by_id(3, Some(35)), &repeated),
         ["out of order"],
-        "what was delivered before"
+        "the edit was already delivered"
     );
 }
 
@@ -204,7 +204,7 @@ fn an_order_that_is_not_that_of_revs_is_found() {
 fn an_edit_that_is_left_out_is_found() {
     let frames = [message(4, "m4"), message(5, "m5")];
     assert_eq!(violations(by_id(3, None), &frames), ["edit left out"]);
-    // A bookmark is a promise of edits too, after a replay as well.
+    // A bookmark also promises that no edit is missing, even after a replay.
     let frames = [message(3, "m3"), bookmark(34), bookmark(36)];
     assert_eq!(violations(by_seq(2), &frames), ["edit left out"]);
 }

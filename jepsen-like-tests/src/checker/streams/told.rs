@@ -1,4 +1,4 @@
-//! What writers were told, and what the room holds in the end: what a stream may show.
+//! The changes that a stream may deliver, derived from the writers' operations and the room's final contents.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -10,17 +10,17 @@ use crate::checker::pairs::Pair;
 
 #[derive(Debug, Default)]
 pub(super) struct Told {
-    /// Every text that a message may have shown, by seq.
+    /// Every text that a message may have had, by seq.
     texts: HashMap<u64, HashSet<String>>,
     /// Messages that were redacted, or may have been.
     redacted: BTreeSet<u64>,
     /// Messages that were edited, or may have been.
     edited: BTreeSet<u64>,
-    /// The event and rev of each acknowledged send, by seq.
+    /// The event index and rev of each acknowledged send, by seq.
     sends: BTreeMap<u64, (u64, u64)>,
-    /// The revs of sends, in their order, with their seqs.
+    /// The seq of each acknowledged send, by rev.
     send_revs: BTreeMap<u64, u64>,
-    /// The seq and event of each acknowledged edit, by rev.
+    /// The seq and event index of each acknowledged edit, by rev.
     edits: BTreeMap<u64, (u64, u64)>,
     last_seq: u64,
 }
@@ -33,7 +33,7 @@ impl Told {
             return Ok(());
         }
         match pair.f() {
-            // Where one of unknown outcome went, the room shows in the end.
+            // A send of unknown outcome is added later by `complete`, if it is in the room.
             SEND if !is_done => {}
             SEND => {
                 let (seq, rev) = (seq_of(pair.end)?, pair.rev()?);
@@ -56,7 +56,7 @@ impl Told {
         Ok(())
     }
 
-    /// Adds what the room holds in the end.
+    /// Adds the room's final contents.
     pub(super) fn complete(&mut self, page: &Page) {
         for (seq, text) in page {
             self.texts.entry(*seq).or_default().extend(text.clone());
@@ -68,12 +68,12 @@ impl Told {
         self.last_seq
     }
 
-    /// Seq and event of every acknowledged send.
+    /// Returns the seq and event index of every acknowledged send.
     pub(super) fn acknowledged(&self) -> impl Iterator<Item = (u64, u64)> {
         self.sends.iter().map(|(seq, (index, _))| (*seq, *index))
     }
 
-    /// Whether the message may have shown this text, or none, at some time.
+    /// Returns whether the message may have had this text at some time. `None` stands for a redacted message.
     pub(super) fn may_show(&self, seq: u64, text: Option<&str>) -> bool {
         match text {
             Some(text) => self.texts.get(&seq).is_some_and(|texts| texts.contains(text)),
@@ -89,18 +89,18 @@ impl Told {
         self.redacted.contains(&seq)
     }
 
-    /// The rev at which the message was sent, where somebody was told.
+    /// Returns the rev at which the message was sent, if the send was acknowledged.
     pub(super) fn sent_at(&self, seq: u64) -> Option<u64> {
         self.sends.get(&seq).map(|(_, rev)| *rev)
     }
 
-    /// The last message that was certainly sent up to this rev.
+    /// Returns the seq of the last acknowledged send at or before this rev.
     pub(super) fn last_sent_by(&self, rev: u64) -> Option<u64> {
         // Seqs and revs grow together.
         self.send_revs.range(..=rev).next_back().map(|(_, seq)| *seq)
     }
 
-    /// Rev and event of each acknowledged edit behind `from`, up to `to`.
+    /// Returns the rev and event index of each acknowledged edit after `from`, up to and including `to`.
     pub(super) fn edits_between(&self, from: u64, to: u64) -> impl Iterator<Item = (u64, u64)> {
         let edits = (from < to).then(|| self.edits.range(from + 1..=to));
         edits.into_iter().flatten().map(|(rev, (_, index))| (*rev, *index))

@@ -1,14 +1,13 @@
-//! Registers and rooms once more, judged by a search that knows nothing of the sweeps: windows of the history are
-//! handed to a general linearizability checker.
+//! A second, independent check of registers and rooms. It splits the history into windows and passes each to a general
+//! linearizability checker, which shares no logic with the sweeps of the register and room checkers.
 //!
-//! A window of one register or room begins and ends at a moment at which none of its operations is open, so nothing
-//! reaches from one into another but the state, which is carried over. A room is taken as a register whose rev is its
-//! last seq.
+//! A window covers one register or room, and starts and ends at moments when none of its operations is in progress. So
+//! only the state carries over from one window to the next. A room is treated as a register whose rev is its last seq.
 //!
-//! The search takes longer than all sweeps together, and for ever in bad luck, so it has bounds: of a long history
-//! it is given windows spread over all of it, and none that has no moment to cut for too long; one that it does not
-//! decide in time is undecided. All of that is counted and told. When more than half of the windows that it
-//! searched are undecided, or more than `UNDECIDED_MAX` of them, the history is inconclusive.
+//! The search is slower than all sweeps together and may never finish, so it has limits. A long history is sampled
+//! evenly, windows that are too long are skipped, and a window whose search times out is undecided. All these cases are
+//! counted and reported. The history is inconclusive if more than half of the searched windows, or more than
+//! `UNDECIDED_MAX`, are undecided.
 //!
 //! Reads the operations of [`super::register`], and `send`, `read` and `drain` of rooms.
 
@@ -29,16 +28,16 @@ use self::sources::{Timed, of_registers, of_rooms};
 use super::{Checker, Judgement};
 use crate::history::Event;
 
-/// Operations of one window, unless there is no moment to cut for longer. The search keeps a set of bits as long as the
-/// window for each step, so longer windows take more memory and time for nothing.
+/// The target number of operations in a window. A window is longer if it cannot be cut there. Each step of the search
+/// stores a bit set as long as the window, so longer windows only cost memory and time.
 const WINDOW_OPERATIONS: usize = 200;
-/// A window longer than this is left to the sweeps.
+/// The maximum number of operations in a searched window. Longer windows are checked only by the sweeps.
 const WINDOW_OPERATIONS_MAX: usize = 1000;
-/// How long the search of one window may take. One without many unknown outcomes takes well below a millisecond.
+/// The time-out for searching one window. A window with few unknown outcomes takes well under a millisecond.
 const WINDOW_TIMEOUT: Duration = Duration::from_secs(1);
-/// Windows that are searched, of a history that has more of them: some seconds' work.
+/// The maximum number of windows to search, which takes a few seconds. Longer histories are sampled.
 const SEARCHES_MAX: usize = 5000;
-/// With so many undecided ones nothing can be said of the history, and looking on would take hours.
+/// The maximum number of undecided windows. Beyond it the history is inconclusive, and continuing could take hours.
 const UNDECIDED_MAX: u64 = 20;
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -95,7 +94,7 @@ impl Checker for Windows {
     }
 }
 
-/// Whether the search has decided at least half of what it was given, so that its answer says something.
+/// Returns whether at least half of the searched windows were decided, which is required for a conclusive result.
 fn is_decided(undecided: u64, searched: u64) -> bool {
     undecided * 2 <= searched
 }
@@ -104,10 +103,10 @@ fn too_few(undecided: u64, searched: u64) -> String {
     format!("{undecided} windows of {searched} could not be decided within {WINDOW_TIMEOUT:?} each")
 }
 
-/// Operations of one register or room that reach neither into what was before them nor into what comes after.
+/// Consecutive operations on one register or room that overlap no operation outside the window.
 struct Window {
     of: String,
-    /// What is there when it begins.
+    /// The state at the start of the window.
     state: State,
     operations: Vec<Timed>,
 }
@@ -124,7 +123,7 @@ impl fmt::Display for Window {
     }
 }
 
-/// All windows of one register or room.
+/// Splits the operations of one register or room into windows, and appends these to `windows`.
 fn cut(of: &str, mut operations: Vec<Timed>, windows: &mut Vec<Window>) {
     operations.sort_by_key(|operation| (operation.invoke_ns, operation.index));
     let mut state = State::default();
@@ -137,13 +136,13 @@ fn cut(of: &str, mut operations: Vec<Timed>, windows: &mut Vec<Window>) {
             state,
             operations: window.to_vec(),
         });
-        // Each write says its rev, so the last one is known whatever the search finds.
+        // The write with the highest rev determines the next window's state, whatever order the search finds.
         let writes = window.iter().filter_map(|timed| timed.op.written());
         state = writes.chain([state]).max_by_key(|state| state.rev).unwrap_or(state);
     }
 }
 
-/// How many of the operations, which begin in this order, make one window.
+/// Returns how many of the operations, which are sorted by start time, form the next window.
 fn window_end(operations: &[Timed]) -> usize {
     let mut open_until = 0;
     for (count, operation) in operations.iter().enumerate() {
@@ -165,7 +164,7 @@ fn search(window: &Window) -> CheckResult {
         op,
         metadata: None,
     };
-    // The model begins with nothing; what is there already is the first operation's doing.
+    // The model starts empty, so an extra first operation sets the window's initial state.
     let mut history = vec![operation(-2, -1, Op::Begin(window.state))];
     history.extend(
         window

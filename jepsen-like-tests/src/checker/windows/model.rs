@@ -1,35 +1,35 @@
-//! One register as the general checker sees it.
+//! The model of one register for the general linearizability checker.
 
-/// Which text: a number for each.
+/// A number that stands for one distinct text.
 pub(super) type Value = u32;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub(super) struct State {
-    /// 0: nothing was written.
+    /// The rev of the last write, or 0 if there was none.
     pub(super) rev: u64,
     pub(super) value: Value,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Op {
-    /// The state is this one: once, before all others.
+    /// Sets the initial state. Occurs once, before all other operations.
     Begin(State),
     Read(State),
-    /// Whatever order explains the history, a write finds the rev of the write before it: revs only grow, and no
-    /// write of the history is left out of the order. Saying so here keeps the search from trying all others.
+    /// A write, which must directly follow the write of rev `after`. This holds in every valid order, because revs only
+    /// grow and no write is left out. Stating it here saves the search from trying other orders.
     Write {
         after: u64,
         if_rev: Option<u64>,
         to: State,
     },
-    /// A compare-and-set was told that the rev is another one.
+    /// A compare-and-set that was refused because the register was not at `if_rev`.
     Refused {
         if_rev: u64,
     },
 }
 
 impl Op {
-    /// The state behind a write.
+    /// Returns the state after a write, or `None` for other operations.
     pub(super) fn written(&self) -> Option<State> {
         match self {
             Self::Write { to, .. } => Some(*to),

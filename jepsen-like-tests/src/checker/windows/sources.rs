@@ -1,4 +1,4 @@
-//! What the general checker is given: the operations of each register and of each room.
+//! Converts the operations on registers and rooms into input for the general linearizability checker.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -9,7 +9,7 @@ use crate::checker::operation::{Has, Outcome, by_room};
 use crate::checker::register::{Register, registers};
 use crate::history::Event;
 
-/// An operation and when it may have happened.
+/// An operation and the interval in which it can have taken effect.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Timed {
     pub(super) index: u64,
@@ -26,7 +26,7 @@ pub(super) fn of_registers(events: &[Event]) -> Result<BTreeMap<String, Vec<Time
         .collect())
 }
 
-/// Writes that nobody saw are left out, and with them the refusals that they may explain.
+/// Converts one register's operations. Omits writes that no read saw, and the refusals that those could explain.
 fn of_register(register: &Register) -> Vec<Timed> {
     let mut numbers: HashMap<&str, Value> = HashMap::new();
     let mut number = |text| {
@@ -76,9 +76,11 @@ fn of_register(register: &Register) -> Vec<Timed> {
     timed
 }
 
-/// Whatever order explains the operations, it is that of their revs, a write before the reads that saw it. So none
-/// of them happened before an earlier one began, nor after a later one was answered. Without this, one write that is
-/// answered late or never would leave no moment to cut, and the search would try all orders of what it spans.
+/// Narrows each operation's time interval by using the order of revs.
+///
+/// Every valid order follows the revs, with a write before the reads that saw it. So no operation takes effect before
+/// an earlier one starts, or after a later one ends. Without narrowing, one write with a late or missing response would
+/// leave no moment at which to cut a window, and the search would try every order of the operations it overlaps.
 fn narrow_by_rev(timed: &mut [Timed]) {
     let place_of = |op: &Op| match op {
         Op::Begin(state) | Op::Write { to: state, .. } => Some((state.rev, false)),
@@ -89,7 +91,7 @@ fn narrow_by_rev(timed: &mut [Timed]) {
         .filter_map(|index| Some((place_of(&timed[index].op)?, index)))
         .collect();
     order.sort_unstable();
-    // Reads of the same rev say nothing of each other.
+    // Reads of the same rev do not constrain each other.
     let same: Vec<&[(_, usize)]> = order.chunk_by(|(one, _), (other, _)| one == other).collect();
 
     let mut narrowed: Vec<(u64, u64)> = timed.iter().map(|op| (op.invoke_ns, op.complete_ns)).collect();
@@ -114,7 +116,7 @@ fn narrow_by_rev(timed: &mut [Timed]) {
         answered = ends.fold(answered, u64::min);
     }
     for (operation, (invoke_ns, complete_ns)) in timed.iter_mut().zip(narrowed) {
-        // One for which no moment is left keeps its times; the search will not find an order.
+        // If the narrowed interval is empty, keep the original one. The search will then find no valid order.
         if invoke_ns <= complete_ns {
             (operation.invoke_ns, operation.complete_ns) = (invoke_ns, complete_ns);
         }
@@ -163,7 +165,7 @@ pub(super) fn of_rooms(events: &[Event]) -> Result<BTreeMap<String, Vec<Timed>>>
     Ok(rooms)
 }
 
-/// What stands in a room at a seq is the room checker's to judge.
+/// Returns the state of a room with this last seq. The value is unused, because the room checker verifies the texts.
 fn of_seq(seq: u64) -> State {
     State { rev: seq, value: 0 }
 }

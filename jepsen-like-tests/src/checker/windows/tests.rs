@@ -1,4 +1,4 @@
-//! The general checker finds what the sweep finds, and nothing else.
+//! Tests that the general linearizability checker finds the same violations as the sweep.
 
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -56,7 +56,7 @@ fn a_stale_read_of_a_room_is_found_also_windows_later() {
     for n in 1..=length {
         let text = format!("m{n}");
         script.begin(n, 10 * n, SEND, "hall").value(text.as_str());
-        // Some are never answered, and are in the room all the same.
+        // Some sends get no response but are still in the room.
         if n % 10 != 0 {
             script.end(n, 10 * n + 5, Kind::Ok).seq(n);
         }
@@ -85,7 +85,7 @@ fn a_stale_read_of_a_room_is_found_also_windows_later() {
     assert_eq!(found.violations_total, 1, "{found:?}");
 }
 
-/// Clients that overtake one that hangs for long: the search must not try all the orders of what it spans.
+/// One write hangs while many others complete. The search must not try every order of the operations it overlaps.
 #[test]
 fn a_write_that_is_answered_late_does_not_stop_the_search() {
     let mut script = Script::default();
@@ -112,7 +112,7 @@ fn a_write_that_is_answered_late_does_not_stop_the_search() {
     assert!(judgement.counts["windows"] >= 10, "{judgement:?}");
 }
 
-/// A checker that compared all pairs of these operations would not end before the test's time-out.
+/// Guards against quadratic run time: comparing all pairs of these operations would exceed the test's time-out.
 #[test]
 fn a_long_history_is_decided() {
     let mut script = Script::default();
@@ -134,7 +134,7 @@ fn a_long_history_is_decided() {
     );
 }
 
-/// What a client asks of the register, and how long it takes to be heard and to be answered.
+/// A client's request to the register, with the delays until it is applied and until the response arrives.
 #[derive(Debug, Clone)]
 struct Asked {
     begin: u64,
@@ -143,7 +143,7 @@ struct Asked {
     what: u8,
 }
 
-/// A lie about one operation: its rev or its times are others than they were.
+/// A corruption of the history, such as a wrong rev or wrong times for one operation.
 #[derive(Debug, Clone)]
 enum Lie {
     None,
@@ -164,7 +164,7 @@ struct Happened {
     rev: u64,
 }
 
-/// What one register would have answered.
+/// Applies the requests to a correct register and returns the resulting operations.
 fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
     asked.sort_by_key(|asked| asked.begin + asked.heard_after);
     let (mut rev, mut value) = (1, "begin".to_owned());
@@ -215,7 +215,7 @@ fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
                 this.kind = Kind::Fail;
                 this.rev = if_rev;
             } else {
-                // Revs are those of a whole store: they may leap.
+                // Revs are shared by the whole store, so they may skip numbers.
                 rev += 1 + u64::from(what % 3);
                 value = new;
                 revs.push(rev);
@@ -228,7 +228,7 @@ fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
         let is_unknown = this.complete.is_none();
         happened.push(this);
         if is_unknown {
-            // Somebody sees it at once: nobody can name a rev that nobody was told.
+            // Add a read that sees the write at once, because later requests can only use a rev that a client has seen.
             happened.push(Happened {
                 invoke,
                 complete,
@@ -274,8 +274,8 @@ fn script(happened: &[Happened]) -> Vec<Event> {
     let mut script = Script::default();
     for (process, this) in happened.iter().enumerate() {
         let process = process as u64;
-        // Nobody begins in the very moment in which another one is answered: the sweep takes them for concurrent, as nobody
-        // can tell, and the search goes by the order of events.
+        // Starts get even times and ends get odd times, to avoid ties. The sweep treats a tie as concurrent, whereas
+        // the search would follow the order of the events.
         script.begin(process, 2 * this.invoke, this.f, "k");
         if !this.asked.is_null() {
             script.value(this.asked.clone());
