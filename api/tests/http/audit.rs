@@ -1,4 +1,4 @@
-//! What the audit tells of requests: who, what, what came of it, and no secret.
+//! Tests that the audit records each request's caller, action and result, and never a secret.
 
 use std::time::Duration;
 
@@ -35,7 +35,7 @@ const START: Position = Position {
     index: Position::WHOLE,
 };
 
-/// As if a node wrote the audit down from here on.
+/// Turns the audit on, as if a node exported it from this point on.
 fn follow(node: &Node) {
     follow_at(&node.replica);
 }
@@ -62,7 +62,7 @@ fn line(record: &Record) -> String {
     format!("{} {:?} by {by} {:?}", record.deed.name(), record.end, record.about)
 }
 
-/// What is told of the deed, once there is something.
+/// Waits until the audit has a record of this action, then returns all such records as text.
 async fn told(node: &Node, deed: Deed) -> Vec<String> {
     let found = in_time(async {
         loop {
@@ -77,7 +77,7 @@ async fn told(node: &Node, deed: Deed) -> Vec<String> {
     found.await.iter().map(line).collect()
 }
 
-/// An admin's session, and the room `den` with these members.
+/// Creates an admin and the room `den` with these members. Returns the admin's session token.
 async fn admin_and_den(node: &Node, admin: &str, members: &[&str]) -> String {
     let new = json!({ "user": admin });
     by(node, ROOT_TOKEN, "POST", "/v1/users", new).await.expect(201);
@@ -200,7 +200,7 @@ async fn the_audit_tells_who_did_what_and_no_secret() {
     );
 }
 
-/// Notes are written a moment after they are taken. His session has ended by then.
+/// An audit note is written a moment after the request. Here the admin's session has ended by then.
 #[tokio::test]
 async fn an_admin_who_reads_and_signs_out_is_named() {
     let node = Node::with(accounts());
@@ -223,7 +223,7 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
     );
 }
 
-/// What comes within a second after a note waits for others.
+/// Notes taken within a second of the previous note are batched, so the second one is still pending at shutdown.
 #[tokio::test]
 async fn a_node_that_goes_down_tells_what_it_has_just_refused() {
     let node = Served::start(|_| ()).await;
@@ -290,7 +290,7 @@ async fn a_search_in_the_rooms_of_others_is_told() {
     }
 }
 
-/// Nothing is looked up, and the log has no addresses.
+/// With the audit off, the node does no look-ups for it and puts no client addresses into the log.
 #[tokio::test]
 async fn without_an_audit_nothing_is_noted() {
     let node = Node::furnished().await;
@@ -305,7 +305,7 @@ async fn without_an_audit_nothing_is_noted() {
     let writes = || node.replica.writes.lock().unwrap();
     assert_eq!(writes().last().unwrap().0.request_id, "r-1");
 
-    // Whatever waited would be written before this, or together with it.
+    // A pending note of the first refusal would be written before this note, or together with it.
     follow(&node);
     refused().await;
     told(&node, Deed::DeleteRoom).await;

@@ -1,4 +1,4 @@
-//! Streams that catch up: they hold no more than their caller's share, and in the end they all get everything.
+//! Tests streams that catch up: they stay within their caller's memory share, and eventually deliver every event.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ const ANN: [(&str, &str); 1] = [("x-quorate-user", "ann")];
 const BOB: [(&str, &str); 1] = [("x-quorate-user", "bob")];
 const MESSAGES: u64 = 12;
 
-/// A node on which one step fills the share of a caller's streams, and the position before a backlog in `hall`.
+/// Returns a node with a backlog in `hall`, and the position before that backlog. One catch-up read fills the memory
+/// share of a caller's streams.
 async fn with_backlog() -> (Node, String) {
     let node = Node::furnished_with(limits(|limits| {
         limits.answers_bytes_max = 4 << 20;
@@ -46,7 +47,7 @@ async fn unread_streams_of_one_caller_wait_for_each_other_and_keep_nobody_else_w
             false => format!("{STREAM}?after=0&level=local"),
         };
         let mut unread = Vec::new();
-        // One step of each would be more than the whole budget.
+        // One catch-up read for each of these streams would exceed the whole budget.
         for _ in 0..20 {
             unread.push(Stream::open_locally(&node, &path, &ANN).await);
         }
@@ -77,12 +78,12 @@ async fn a_stream_that_waits_for_room_misses_nothing() {
 
     edit(&node, 1, "short").await;
     for stream in &mut current {
-        assert_eq!(stream.take(1).await[0].event, "edit", "small events need no room");
+        assert_eq!(stream.take(1).await[0].event, "edit", "small events need no share of the budget");
     }
     node.say("hall", &[&"y".repeat(60_000), "last"]).await;
     assert_eq!(other.take(3).await[2].data["text"], "last");
     for stream in current.iter_mut().chain([&mut behind]) {
-        assert!(stream.take(1).now_or_never().is_none(), "it waits for room");
+        assert!(stream.take(1).now_or_never().is_none(), "the stream waits for space in the budget");
     }
     drop(unread);
 

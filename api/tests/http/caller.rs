@@ -1,4 +1,4 @@
-//! Calling the router as a function.
+//! Helpers that call the router as a function, without a socket.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,7 @@ pub(crate) struct Node {
     pub(crate) router: Router,
 }
 
-/// An answer, read whole.
+/// A response with its complete body.
 #[derive(Debug)]
 pub(crate) struct Reply {
     pub(crate) status: StatusCode,
@@ -41,7 +41,7 @@ impl Node {
         Self { replica, router }
     }
 
-    /// A node with users ann and bob, the public room `hall` and the group `den` of ann.
+    /// Returns a node with the users ann and bob, the public room `hall`, and the group `den` with ann as its member.
     pub(crate) async fn furnished() -> Self {
         Self::furnished_with(ApiConfig::default()).await
     }
@@ -73,7 +73,7 @@ impl Node {
         }
     }
 
-    /// `GET` and the like, with headers and no body.
+    /// Sends a request with headers and no body.
     pub(crate) async fn ask(&self, method: &str, path: &str, headers: &[(&str, &str)]) -> Reply {
         self.call(request(method, path, headers, Body::empty())).await
     }
@@ -111,11 +111,11 @@ impl Node {
     }
 }
 
-/// What does not happen within this time does not happen: a test then fails instead of hanging.
+/// Awaits the future with a time-out, so that a test fails instead of hanging.
 pub(crate) async fn in_time<T>(what: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(20), what)
         .await
-        .expect("it happens in time")
+        .expect("the future completes within 20 s")
 }
 
 pub(crate) fn request(method: &str, path: &str, headers: &[(&str, &str)], body: impl Into<Body>) -> Request<Body> {
@@ -133,7 +133,7 @@ impl Reply {
         self
     }
 
-    /// The error of that status and code, in the contract's form.
+    /// Asserts that the response is a well-formed error with this status and code. Returns its body.
     #[track_caller]
     pub(crate) fn problem(self, status: u16, code: &str) -> Value {
         let this = self.expect(status);
@@ -158,7 +158,7 @@ impl Reply {
         serde_json::from_slice(&self.body).unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&self.body)))
     }
 
-    /// Empty where it is absent.
+    /// Returns the header's value, or an empty string if the header is absent.
     pub(crate) fn header(&self, name: &str) -> &str {
         self.headers.get(name).map_or("", |value| value.to_str().unwrap())
     }

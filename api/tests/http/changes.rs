@@ -1,4 +1,4 @@
-//! The feed of all changes.
+//! Tests the change feed, `/v1/changes`.
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ pub(crate) async fn put(node: &Node, path: &str, body: Value) -> Value {
     node.send("PUT", path, &[], body.to_string()).await.expect(200).json()
 }
 
-/// What each of a list has at this JSON pointer.
+/// Returns the value at this JSON pointer for each item of the list.
 pub(crate) fn each(list: &Value, pointer: &str) -> Vec<Value> {
     let all = list.as_array().unwrap().iter();
     all.map(|it| it.pointer(pointer).cloned().unwrap_or_default()).collect()

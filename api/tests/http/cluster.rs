@@ -1,4 +1,4 @@
-//! The administrator's routes: what reaches the cluster, what comes back, and who may ask.
+//! Tests the cluster administration routes: the calls that reach the replica, the responses, and permissions.
 
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,7 @@ const TRANSFER: &str = "/v1/cluster/transfer";
 const SNAPSHOT: &str = "/v1/cluster/snapshot";
 const VERIFY: &str = "/v1/cluster/verify";
 
-/// Every route of the administrator, with a body that is right.
+/// The cluster administration routes, each with a valid body.
 const ROUTES: [(&str, &str, &str); 5] = [
     (
         "POST",
@@ -57,7 +57,7 @@ async fn a_node_is_added_or_takes_anothers_place() {
     let node = Node::new();
     let change = node.post(NODES, four()).await.expect(202).json();
     let wanted = json!({"kind": "add", "node": 4, "step": "catching_up", "detail": "applied 3 of 9 entries"});
-    assert_eq!(change, wanted, "what has no value is absent");
+    assert_eq!(change, wanted, "fields without a value are omitted");
     let mut body = four();
     body["replaces"] = json!(2);
     let change = node.post(NODES, body).await.expect(202).json();
@@ -78,7 +78,7 @@ async fn a_node_is_removed() {
     let node = Node::new();
     let reply = node.ask("DELETE", "/v1/cluster/nodes/2", &[]).await.expect(204);
     assert!(reply.body.is_empty());
-    // A number that is no node's is the cluster's to refuse; what is no number is wrong in itself.
+    // The API passes any number on to the cluster, even if no node has that id. It refuses only malformed ids.
     node.ask("DELETE", "/v1/cluster/nodes/0", &[]).await.expect(204);
     for path in ["/v1/cluster/nodes/two", "/v1/cluster/nodes/-1", "/v1/cluster/nodes/1.5"] {
         node.ask("DELETE", path, &[]).await.problem(400, "bad_request");
@@ -139,7 +139,7 @@ async fn states_are_compared() {
         json!({"id": 2, "hash": "f".repeat(32), "differs": true})
     );
 
-    // A node that was not compared is no node that agrees, wherever it stands in the list.
+    // A node that could not be compared makes `agree` false, whatever its position in the list.
     for silent in [0, 2] {
         let mut nodes = vec![(1, Ok(7), false), (2, Ok(7), false)];
         nodes.insert(silent, (3, Err("it does not answer"), false));
@@ -149,7 +149,7 @@ async fn states_are_compared() {
         let wanted = json!({"id": 3, "error": "it does not answer", "differs": false});
         assert_eq!(verification["nodes"][silent], wanted);
     }
-    // Two against two: no hash is the one that most have, and yet they do not agree.
+    // A tie: no hash has a majority, so no node is marked as differing, but `agree` is still false.
     answer_verify(&node, &[(1, Ok(1), false), (2, Ok(2), false)]);
     assert_eq!(node.get(VERIFY).await.json()["agree"], false);
 }
@@ -240,7 +240,7 @@ async fn bodies_that_are_not_what_they_should_be() {
     for body in [json!({"node": 1}), json!([]), json!(null)] {
         node.post(SNAPSHOT, body).await.problem(400, "bad_request");
     }
-    assert_eq!(asked(&node), [], "nothing of it reaches the cluster");
+    assert_eq!(asked(&node), [], "no refused request reaches the cluster");
     node.post(NODES, with("id", json!((1_u64 << 53) - 1))).await.expect(202);
     node.post(NODES, with("peer_addr", json!("[::1]:7204")))
         .await
@@ -262,12 +262,12 @@ async fn only_root_may() {
             .await
             .problem(401, "unauthenticated");
     }
-    // What the path names is looked for before the caller's right to it.
+    // The node in the path is looked up before the caller's permission is checked.
     node.ask("DELETE", "/v1/cluster/nodes/9", &user("ann"))
         .await
         .problem(404, "not_found");
-    assert_eq!(asked(&node), [], "nothing of it reaches the cluster");
-    // Who writes root means the administrator, and is told how to be him.
+    assert_eq!(asked(&node), [], "no refused request reaches the cluster");
+    // A caller that sends the user name `root` wants to be the administrator, so the error explains how to do that.
     let problem = node
         .ask("DELETE", "/v1/cluster/nodes/2", &user("root"))
         .await
@@ -307,7 +307,7 @@ async fn the_order_of_the_checks() {
             .await
             .problem(400, "bad_request");
     }
-    // A user's 403 and the cluster's refusals come after all of it.
+    // The permission check (403) and the cluster's own refusals follow all the checks above.
     fail_next(&node, AdminError::Conflict("busy".to_owned()));
     node.send("POST", NODES, &[("x-quorate-user", "ann")], four().to_string())
         .await
@@ -337,7 +337,7 @@ async fn headers_of_the_logs_commands() {
             .problem(400, "bad_request");
     }
     assert_eq!(asked(&node), []);
-    // A key is taken and means nothing: the same one stands for another request, too.
+    // An idempotency key is accepted but ignored, so the same key works for a different request.
     let key = [("idempotency-key", "k")];
     for (to, leader) in [(2, 2), (3, 3)] {
         let reply = node
@@ -385,7 +385,7 @@ async fn refusals_of_the_cluster() {
     }
 }
 
-/// Of a change it is not known whether it was made; a question is asked again.
+/// Asserts the error for an unknown outcome: a change may or may not have been applied, and a read can be retried.
 #[track_caller]
 fn unknown(method: &str, reply: Reply) {
     if method == "GET" {
@@ -408,7 +408,7 @@ async fn time_outs_reach_the_cluster_and_hold_without_it() {
         let admin = node.replica.admin.lock().unwrap();
         admin.asked.iter().filter_map(|(_, deadline)| *deadline).collect()
     };
-    assert_eq!(deadlines.len(), 4, "a snapshot is only begun");
+    assert_eq!(deadlines.len(), 4, "starting a snapshot has no deadline");
     for deadline in deadlines {
         assert!((Duration::from_secs(59)..Duration::from_secs(62)).contains(&(deadline - begun)));
     }
@@ -440,12 +440,12 @@ async fn redirects_lead_to_the_leader() {
             format!("http://127.0.0.1:7102{path}?redirect=true")
         );
     }
-    assert_eq!(asked(&node).len(), done, "whom it sends away, it does nothing for");
-    // Without the parameter the cluster forwards it; of a leader without a URL it says what it can.
+    assert_eq!(asked(&node).len(), done, "a redirected request does not reach the cluster");
+    // The node does not redirect without the parameter, or if the leader's URL is unknown.
     node.post(TRANSFER, json!({})).await.expect(200);
     node.replica.set_status(|status| status.leader = Some(9));
     node.post(&with(TRANSFER), json!({})).await.expect(200);
-    // These are not the leader's alone.
+    // Any node can serve these routes, so they refuse the parameter.
     for (method, path, body) in &ROUTES[3..] {
         node.send(method, &with(path), &[], *body)
             .await

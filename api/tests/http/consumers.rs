@@ -1,4 +1,4 @@
-//! Consumer groups as their members see them.
+//! Tests consumer groups from their members' point of view.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -97,12 +97,12 @@ async fn of_members_that_wait_one_proposes_a_take() {
     let (got, ()) = tokio::join!(in_time(members), async {
         until_waiting(&node, 5).await;
         node.replica.reads.lock().unwrap().clear();
-        // Members that looked side by side would all find the change.
+        // Hold the reads: if the members checked concurrently, they would all find the change.
         node.replica.hold_answers(true);
         node.say("hall", &["one"]).await;
         until(async || node.replica.answers_waiting.load(Ordering::Relaxed) > 0).await;
         node.replica.hold_answers(false);
-        // Each member has looked again, and one has read the content.
+        // Wait until each of the five members has checked again, and one has read the content.
         until(async || node.replica.reads.lock().unwrap().len() >= 6).await;
         node.replica.shutting_down.cancel();
     });
@@ -240,7 +240,8 @@ async fn bad_values_cost_no_command() {
     assert_eq!(proposed(&node, |_| true), 0);
 }
 
-/// The questions that the node asks its state while `room` gets messages, each after the polls could have looked again.
+/// Sends ten messages to `room` and returns the number of state reads meanwhile. Pauses after each message, so that
+/// waiting polls have time to check again.
 pub(crate) async fn questions_during_sends(node: &Node, room: &str) -> usize {
     let rest = || tokio::time::sleep(Duration::from_millis(300));
     rest().await;

@@ -1,6 +1,5 @@
-//! Every answer that a test gets is held against `/openapi.json`: its status must be documented for
-//! the route, its media type and body must be those of the document. So each test of this crate is
-//! also one of the document.
+//! Checks the responses that tests receive against `/openapi.json`. The status must be documented for the route, and
+//! the media type and body must match. So the tests of this crate also test the OpenAPI document.
 
 use std::collections::HashMap;
 use std::sync::OnceLock;
@@ -15,7 +14,7 @@ use tower::ServiceExt;
 use crate::caller::request;
 use crate::memory::MemoryReplica;
 
-/// Where the document stands for references in it.
+/// The base URL for resolving references in the document.
 const URL: &str = "http://quorate/openapi.json";
 
 /// The schemas that list the events of a stream.
@@ -26,11 +25,11 @@ static CONTRACT: OnceLock<Contract> = OnceLock::new();
 struct Contract {
     document: Value,
     schemas: Schemas,
-    /// Schemas of answers, by where they stand in the document.
+    /// The compiled response schemas, by JSON pointer into the document.
     indexes: HashMap<String, SchemaIndex>,
 }
 
-/// The document, as a node serves it.
+/// Returns the OpenAPI document as a node serves it.
 pub(crate) async fn document() -> &'static Value {
     &contract().await.document
 }
@@ -39,7 +38,7 @@ async fn contract() -> &'static Contract {
     if let Some(contract) = CONTRACT.get() {
         return contract;
     }
-    // Not through `Node`, whose answers come here to be checked.
+    // Do not use `Node` here, because it calls this function to check its responses.
     let router = router(MemoryReplica::new(), ApiConfig::default());
     let asked = request("GET", "/openapi.json", &[], axum::body::Body::empty());
     let body = router.oneshot(asked).await.unwrap().into_body();
@@ -61,7 +60,7 @@ async fn contract() -> &'static Contract {
     })
 }
 
-/// Where the schemas of JSON answers stand.
+/// Returns the JSON pointers to the schemas of JSON responses, WebSocket frames and stream events.
 fn json_answers(document: &Value) -> Vec<String> {
     let mut places: Vec<(String, &Value)> = Vec::new();
     for (name, response) in document["components"]["responses"].as_object().unwrap() {
@@ -91,7 +90,8 @@ fn json_answers(document: &Value) -> Vec<String> {
         .collect()
 }
 
-/// The route that the path leads to: a segment of a parameter is any, and a fixed one goes first.
+/// Returns the route that matches the path. A parameter matches any segment, and the route with the fewest parameters
+/// wins.
 pub(crate) fn route_of<'a>(document: &'a Value, path: &str) -> Option<(&'a str, &'a Value)> {
     let path = path.split('?').next().unwrap();
     let paths = document["paths"].as_object().unwrap();
@@ -107,16 +107,16 @@ pub(crate) fn route_of<'a>(document: &'a Value, path: &str) -> Option<(&'a str, 
     fitting.first().map(|(pattern, item)| (pattern.as_str(), *item))
 }
 
-/// Panics where the answer is none that the document allows.
+/// Panics if the document does not allow this response.
 pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &HeaderMap, body: &[u8]) {
     let contract = contract().await;
     let Some((route, item)) = route_of(&contract.document, path) else {
-        assert_eq!(status, 404, "{method} {path} is no route of the document");
+        assert_eq!(status, 404, "{method} {path} is not a documented route");
         return;
     };
     let method = if method == "HEAD" { "GET" } else { method };
     let Some(operation) = item.get(method.to_ascii_lowercase()) else {
-        assert_eq!(status, 405, "{method} {path} is no operation of the document");
+        assert_eq!(status, 405, "{method} {path} is not a documented operation");
         return;
     };
     let what = format!("{method} {route} answered {status}");
@@ -130,13 +130,13 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
         pointer = shared.strip_prefix('#').unwrap().to_owned();
         response = contract.document.pointer(&pointer).unwrap();
     }
-    assert!(response.is_object(), "{what}, which the document does not know");
+    assert!(response.is_object(), "{what}, which is not documented");
     for name in response["headers"]
         .as_object()
         .into_iter()
         .flat_map(|headers| headers.keys())
     {
-        // The level is not known where it was not readable.
+        // These headers are optional. `X-Quorate-Level` is absent if the request's level could not be parsed.
         let sometimes = [
             "ETag",
             "Idempotency-Replayed",
@@ -153,13 +153,13 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
         );
     }
     let Some(content) = response["content"].as_object() else {
-        assert!(body.is_empty(), "{what} with a body, which the document does not know");
+        assert!(body.is_empty(), "{what} with a body, which is not documented");
         return;
     };
     let given = headers.get("content-type").map(|value| value.to_str().unwrap());
     let Some(media_type) = given.filter(|given| content.contains_key(*given)) else {
         let known: Vec<_> = content.keys().collect();
-        // Parameters of the type are no part of what the document promises of streams and texts.
+        // For streams and text, compare the media type without its parameters, such as `charset`.
         let essence = given.and_then(|given| given.split(';').next());
         assert!(
             known
@@ -177,32 +177,32 @@ pub(crate) async fn check(method: &str, path: &str, status: u16, headers: &Heade
     contract.validate(&pointer, &value, &what);
 }
 
-/// Where the schema of one side's frames on a socket stands.
+/// Returns the JSON pointer to the schema of the WebSocket frames that `side` (client or server) sends.
 fn frames(side: &str) -> String {
     format!("/paths/~1v1~1ws/get/responses/101/x-quorate-frames/{side}")
 }
 
-/// The same of a frame that a node has said.
+/// Panics if the document does not allow a node to send this WebSocket frame.
 pub(crate) async fn check_frame(frame: &Value) {
     contract().await.validate(&frames("server"), frame, "a frame");
 }
 
-/// Where the schema of an event's data stands.
+/// Returns the JSON pointer to the schema of an event's data.
 fn data_of(events: &str, event: &str) -> String {
     format!("/components/schemas/{events}/properties/{event}")
 }
 
-/// The same of an event, which is in one of [`EVENTS`].
+/// Panics if the document does not allow this event. `events` is one of [`EVENTS`].
 pub(crate) async fn check_event(events: &str, event: &str, data: &Value) {
     let (contract, place) = (contract().await, data_of(events, event));
     assert!(
         contract.indexes.contains_key(&place),
-        "the document knows no event {event}"
+        "the event {event} is not documented"
     );
     contract.validate(&place, data, event);
 }
 
-/// Whether the document allows a client to say this.
+/// Returns whether the document allows a client to send this WebSocket frame.
 pub(crate) async fn may_be_said(frame: &Value) -> bool {
     let contract = contract().await;
     let index = contract.indexes[&frames("client")];
@@ -217,7 +217,7 @@ impl Contract {
     }
 }
 
-/// A key in a JSON pointer that is a fragment of a URL.
+/// Escapes a key for use in a JSON pointer inside a URL fragment.
 fn escape(key: &str) -> String {
     let key = key.replace('~', "~0").replace('/', "~1");
     key.replace('{', "%7B").replace('}', "%7D")

@@ -1,4 +1,4 @@
-//! Pages of other origins: which of them a browser lets ask, and read the answer.
+//! Tests CORS: which origins may send requests from a browser and read the responses.
 
 use axum::body::Body;
 use http::{HeaderMap, StatusCode};
@@ -23,7 +23,7 @@ fn node(enforced: bool) -> Node {
     })
 }
 
-/// Not through `Node`: a browser's question is no operation of the document.
+/// Calls the router directly. `Node` would reject a preflight request, which is not in the OpenAPI document.
 async fn asked(node: &Node, method: &str, headers: &[(&str, &str)]) -> (StatusCode, HeaderMap) {
     let request = request(method, "/v1/users", headers, Body::empty());
     let answer = node.router.clone().oneshot(request).await.unwrap();
@@ -61,7 +61,7 @@ async fn a_page_of_an_allowed_origin_may_ask_and_read() {
     );
     let exposed = headers["access-control-expose-headers"].to_str().unwrap();
     assert!(exposed.contains("x-quorate-position") && exposed.contains("retry-after"));
-    // Why it was refused, a page may read too.
+    // The page may also read error responses.
     let (status, headers) = asked(&node, "GET", &[("origin", APP)]).await;
     assert_eq!(
         (status, &headers["access-control-allow-origin"]),

@@ -1,4 +1,4 @@
-//! Messages in motion: edited, redacted, and what they said before.
+//! Tests editing and redacting messages, and reading their earlier texts.
 
 use serde_json::{Value, json};
 
@@ -10,7 +10,7 @@ const REVISIONS: &str = "/v1/rooms/hall/messages/1/revisions";
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
-/// A node where ann has said `hello` in the hall.
+/// Returns a node where ann has sent `hello` to the room `hall`.
 async fn furnished() -> Node {
     let node = Node::furnished().await;
     let body = json!({"text": "hello", "client_id": "c1", "attributes": {"a": 1}}).to_string();
@@ -41,7 +41,7 @@ async fn an_edit_answers_the_message_and_keeps_what_it_said() {
     assert!(edited.header("x-quorate-position").ends_with(&format!(".{rev}")));
     assert_eq!(edited.header("idempotency-replayed"), "");
 
-    // The old tag is of another state of the message, the new one of this.
+    // The old ETag does not match the edited message, and the new one does.
     let tag = |reply: &Reply| reply.header("etag").to_owned();
     let read = node
         .ask("GET", ONE, &[("if-none-match", &tag(&before))])
@@ -51,11 +51,11 @@ async fn an_edit_answers_the_message_and_keeps_what_it_said() {
     node.ask("GET", ONE, &[("if-none-match", &tag(&edited))])
         .await
         .expect(304);
-    // The room is as it was.
+    // An edit does not change the room's revision.
     let room = node.get("/v1/rooms/hall").await.expect(200).json();
     assert_eq!(room["rev"], before.json()["rev"]);
 
-    // The same text again is no edit.
+    // Setting the same text again does not count as an edit.
     let same = edit(&node, &[ANN], "hello, all\n").await.expect(200);
     assert_eq!(same.json(), message);
     let revisions = node.get(REVISIONS).await.expect(200).json();
@@ -63,7 +63,7 @@ async fn an_edit_answers_the_message_and_keeps_what_it_said() {
         revisions,
         json!({"revisions": [{"rev": before.json()["rev"], "text": "hello", "at": "2026-01-01T00:00:00.123Z"}]})
     );
-    // Sent again, it is the message of then.
+    // A repeated send is compared with the original text, not with the edited one.
     let again = json!({"text": "hello", "client_id": "c1"}).to_string();
     let again = node.send("POST", MESSAGES, &[ANN], again).await.expect(201);
     assert_eq!(
@@ -98,7 +98,7 @@ async fn who_may_and_when() {
         node.ask("DELETE", path, &[]).await.problem(404, "not_found");
         node.get(&format!("{path}/revisions")).await.problem(404, "not_found");
     }
-    // Of a group's messages nobody outside hears.
+    // Non-members cannot access a group's messages.
     node.say("den", &["between us"]).await;
     let den = "/v1/rooms/den/messages/1";
     node.send("PATCH", den, &[BOB], r#"{"text":"x"}"#)

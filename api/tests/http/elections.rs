@@ -1,4 +1,4 @@
-//! Elections: who leads, what the token guards, and the stream with every way it ends.
+//! Tests elections: the leader, the fencing token, and the stream with every way in which it can end.
 
 use quorate_api::replica::ReplicaError;
 use serde_json::{Value, json};
@@ -31,7 +31,7 @@ async fn the_next_candidate_leads_with_a_larger_token_and_the_old_one_is_fenced(
         (&both["leader"], &both["candidates"][0]["expires_in_ms"]),
         (&first["leader"], &json!(600))
     );
-    // Unlike the answer to a heartbeat, a read has the data of all candidates.
+    // Unlike the response to a heartbeat, a read includes the data of all candidates.
     let mut read = node.get(BILLING).await.expect(200).json();
     let data = read["candidates"][0].as_object_mut().unwrap().remove("data");
     assert_eq!((read, data), (both, Some(json!({"host": "a"}))));

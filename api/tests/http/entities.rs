@@ -1,4 +1,4 @@
-//! Users, rooms and members from creation to deletion, and the routes about the node.
+//! Tests users, rooms and members from creation to deletion, and the node's health, status and metrics routes.
 
 use quorate_api::replica::RaftState;
 use quorate_state_machine::{Command, CreateUser};
@@ -45,7 +45,7 @@ async fn a_user_from_creation_to_deletion() {
             .await
             .problem(412, "precondition_failed");
 
-        // RFC 9110: any of a list, whatever is there, and a weak tag never.
+        // RFC 9110: a list matches if any tag does, `*` matches any existing entity, and a weak tag never matches.
         let now = patched.header("etag");
         for (tags, status) in [
             (format!("{tag}, {now}"), 200),

@@ -1,4 +1,4 @@
-//! Bad input gets its documented code, changes nothing, and is checked in the documented order.
+//! Tests that bad input gets its documented error code, changes nothing, and is checked in the documented order.
 
 use axum::body::Body;
 use bytes::Bytes;
@@ -64,7 +64,7 @@ async fn media_types() {
             .await
             .expect(201);
     }
-    // A merge patch has a type of its own, which a creation has not.
+    // The merge patch media type is accepted for `PATCH`, but not for `POST`.
     let merge = [("content-type", "application/merge-patch+json")];
     node.send("PATCH", "/v1/rooms/hall", &merge, r#"{"title":"T"}"#)
         .await
@@ -75,7 +75,7 @@ async fn media_types() {
     node.send("POST", MESSAGES, &merge, body)
         .await
         .problem(415, "unsupported_media_type");
-    // No body needs no type.
+    // A request without a body needs no content type.
     node.call(request("PUT", "/v1/rooms/hall/members/ann", &[], Body::empty()))
         .await
         .expect(201);
@@ -178,13 +178,13 @@ async fn sizes() {
     node.send("POST", MESSAGES, &[], body((4 << 20) + 1))
         .await
         .problem(413, "too_large");
-    // Without a length that tells it beforehand.
+    // A streamed body, without a `Content-Length`.
     let chunk = Bytes::from(vec![b' '; 1 << 20]);
     let chunks = futures::stream::iter(std::iter::repeat_n(chunk, 5).map(Ok::<_, std::io::Error>));
     node.send("POST", MESSAGES, &[], Body::from_stream(chunks))
         .await
         .problem(413, "too_large");
-    // By what it says alone.
+    // The `Content-Length` alone is enough for a refusal.
     node.send("POST", MESSAGES, &[("content-length", "4194305")], "{}")
         .await
         .problem(413, "too_large");
@@ -275,7 +275,7 @@ async fn what_does_not_exist() {
         .await
         .problem(404, "not_found");
     node.ask("DELETE", "/v1/users/eve", &[]).await.problem(404, "not_found");
-    // In a body it is the request that does not fit.
+    // A reference to a missing entity in the body is a 422, not a 404.
     let group = json!({"room": "x", "kind": "group", "members": ["eve"]});
     node.post("/v1/rooms", group).await.problem(422, "invalid");
     node.post(MESSAGES, json!({"text": "a", "reply_to": 9}))
@@ -319,7 +319,7 @@ async fn refusals_of_the_log() {
         .await
         .problem(403, "forbidden");
 
-    // An unknown caller, wherever he asks.
+    // An unknown caller gets 401 on every route.
     let eve = [("x-quorate-user", "eve")];
     node.send("POST", MESSAGES, &eve, text)
         .await

@@ -1,4 +1,4 @@
-//! The headers of every request and every answer.
+//! Tests the headers that all requests and responses have in common.
 
 use serde_json::json;
 
@@ -49,7 +49,7 @@ async fn positions_and_levels() {
         node.get("/v1/rooms/hall?level=local").await.header("x-quorate-level"),
         "local"
     );
-    // A refusal was read from a state, too.
+    // A refusal also has the position of the state that it was based on.
     let refused = node.get("/v1/rooms/attic").await.expect(404);
     assert_eq!(position(&refused), position(&read));
     assert_eq!(refused.header("x-quorate-level"), "linearizable");
@@ -167,7 +167,7 @@ async fn idempotency_keys() {
     assert_eq!(again.header("idempotency-replayed"), "true");
     again.problem(409, "already_exists");
 
-    // A password counts for the key, though neither it nor a fast hash of it goes into the log.
+    // The password is part of the request's fingerprint, although neither it nor a fast hash of it enters the log.
     let key = [("idempotency-key", "k3")];
     let eve = |password: &str| json!({"user": "eve", "password": password}).to_string();
     node.send("POST", "/v1/users", &key, eve("secret")).await.expect(201);

@@ -1,4 +1,4 @@
-//! Outgoing hooks as their receivers see them. Every URL here leads to a listener of the test.
+//! Tests outgoing hooks from the receiver's point of view. Every URL here points to a listener that the test starts.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
@@ -19,7 +19,7 @@ use crate::changes::{ANN, BOB, each, is_measured, put, until};
 use crate::consumers::questions_during_sends;
 
 const HOOK: &str = "/v1/hooks/crm";
-/// In the place of a status: the request is never answered.
+/// A pseudo status that makes the receiver never respond.
 const HANG: u16 = 0;
 
 #[derive(Clone)]
@@ -36,7 +36,8 @@ struct Receiver {
 }
 
 impl Receiver {
-    /// `status` decides by the request and the number of earlier ones. A 429 asks for a pause of ten minutes.
+    /// Starts a receiver. `status` picks each response's status from the request and the number of earlier requests. A
+    /// 429 asks for a pause of ten minutes.
     async fn start(status: fn(&Got, usize) -> u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (port, got) = (listener.local_addr().unwrap().port(), Arc::default());
@@ -99,7 +100,7 @@ async fn start(status: fn(&Got, usize) -> u16) -> (Node, Receiver) {
     (node, receiver)
 }
 
-/// The replicated clock runs meanwhile, so that pauses end.
+/// Waits until the hook has `acked` acknowledged deliveries. Advances the replicated clock, so that retry delays end.
 async fn until_acked(node: &Node, hook: &str, acked: u64) {
     until(async || {
         node.replica.advance(50);
@@ -208,7 +209,7 @@ async fn after_ten_failures_one_request_at_a_time_goes_out() {
     until(async || each(&deliveries(&node, "pending").await, "/reason") == ["the receiver answered 500"; 10]).await;
     node.replica.advance(1000);
     receiver.wait_for(11).await;
-    // Another hook delivers meanwhile, so the nine other rooms have had their chance.
+    // Let another hook deliver, so that the nine other rooms would have had time to send their requests.
     let other = Receiver::start(|_, _| 200).await;
     put(&node, "/v1/hooks/other", other.settings("/")).await;
     node.say("hall", &["x"]).await;
@@ -249,7 +250,7 @@ async fn a_410_pauses_the_hook_until_it_is_put_again() {
 async fn a_hook_goes_on_after_commands_without_an_answer() {
     let (node, receiver) = start(|_, _| 200).await;
     node.say("hall", &["one"]).await;
-    // The first one meets the take, which the driver has not proposed yet.
+    // The first fault hits the `TakeDeliveries` command, which the hook's task has not proposed yet.
     node.replica
         .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
     receiver.wait_for(1).await;

@@ -1,4 +1,4 @@
-//! HTTP/2 as a hostile peer speaks it, frame by frame. What HTTP/1 has in time and room, it has too.
+//! Tests HTTP/2 with a misbehaving peer, frame by frame. The time and size limits of HTTP/1 must also apply here.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// The head of a request, from HPACK's static table and literals.
+/// Returns a request's header block, encoded with HPACK's static table and literals.
 fn head(post: bool, path: &str) -> Vec<u8> {
     let mut block = vec![
         if post { 0x83 } else { 0x82 },
@@ -61,7 +61,7 @@ struct Peer {
     write: OwnedWriteHalf,
 }
 
-/// A frame that came, or the end.
+/// A received frame.
 struct Came {
     kind: u8,
     stream: u32,
@@ -69,7 +69,7 @@ struct Came {
 }
 
 impl Peer {
-    /// With the preface sent, and settings.
+    /// Connects, and sends the preface and empty settings.
     async fn of(node: &Served) -> Self {
         let mut socket = node.connect().await;
         let mut hello = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
@@ -79,7 +79,7 @@ impl Peer {
         Self { read, write }
     }
 
-    /// What the node no longer reads is lost.
+    /// Sends the bytes. Returns `false` if the node has closed the connection.
     async fn send(&mut self, bytes: &[u8]) -> bool {
         self.write.write_all(bytes).await.is_ok()
     }
@@ -101,17 +101,17 @@ impl Peer {
         .await
     }
 
-    /// Reads until a frame of this kind comes.
+    /// Reads until a frame of this kind arrives.
     async fn until(&mut self, kind: u8) -> Came {
         loop {
-            let came = self.read().await.expect("the node still talks");
+            let came = self.read().await.expect("the connection is still open");
             if came.kind == kind {
                 return came;
             }
         }
     }
 
-    /// Reads until the node closes; the code of its last GOAWAY, if it sent one.
+    /// Reads until the node closes the connection. Returns the code of its last GOAWAY, if it sent one.
     async fn until_closed(&mut self) -> Option<u32> {
         let mut code = None;
         while let Some(came) = self.read().await {
@@ -123,7 +123,7 @@ impl Peer {
     }
 }
 
-/// Writes the same bytes for as long as the node takes them; the code of its GOAWAY, if it sent one.
+/// Writes the bytes repeatedly until the node closes the connection. Returns the code of its GOAWAY, if it sent one.
 async fn flood(node: &Served, bytes: &[u8]) -> Option<u32> {
     let Peer { mut read, mut write } = Peer::of(node).await;
     let mut answers = Vec::new();
@@ -149,7 +149,7 @@ async fn a_connection_that_asks_nothing_is_cut_like_a_silent_one() {
     let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
     let mut peer = Peer::of(&node).await;
     peer.until_closed().await;
-    // Half a head, and a head whose rest never comes.
+    // A header block that is never continued, and a HEADERS frame that is cut off.
     let block = head(false, "/v1/users");
     for begun in [
         frame(HEADERS, END_STREAM, 1, &block[..3]),
@@ -236,7 +236,7 @@ async fn more_requests_at_once_than_a_connection_may_have() {
     node.until_metric(r#"quorate_http_requests_in_flight{class="reads"} 256"#)
         .await;
     drop(peer);
-    // What nobody waits for any more is given up.
+    // The node cancels the requests of a closed connection.
     node.until_metric(r#"quorate_http_requests_in_flight{class="reads"} 0"#)
         .await;
     node.replica.hold(false);
@@ -259,9 +259,9 @@ async fn a_body_that_does_not_come_or_drips_is_a_408_and_the_connection_lives() 
             write.write_all(&drop_of_body).await.unwrap();
         }
     };
-    // Broken off between two drops, never within one: a frame is one write.
+    // Each frame is a single write, so `select!` cancels the sender between two frames, never within one.
     let refused = node.until_metric(r#"status="408"} 1"#);
-    tokio::select! { () = refused => {}, () = drip => unreachable!("it drips for ever") }
+    tokio::select! { () = refused => {}, () = drip => unreachable!("the sender loops forever") }
     let mut peer = Peer { read, write };
     assert_eq!(peer.until(HEADERS).await.stream, 1);
     peer.send(&get(3)).await;

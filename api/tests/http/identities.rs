@@ -1,4 +1,4 @@
-//! Users whom another system signs in, with a JSON Web Token.
+//! Tests signing in with a JSON Web Token from another system.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -38,7 +38,7 @@ fn claims(subject: &str) -> Value {
     json!({"iss": ISSUER, "aud": "chat", "sub": subject, "exp": now_s() + 3600})
 }
 
-/// A good one, for an hour.
+/// Returns a valid token that expires in an hour.
 pub(crate) fn jwt(subject: &str) -> String {
     sign(&claims(subject), JwtAlgorithm::HS256, SECRET)
 }
@@ -72,7 +72,7 @@ async fn a_token_of_the_app_signs_its_user_in_and_makes_him_once() {
     of_ada["picture"] = json!("https://example.org/ada.png");
     let jwt = sign(&of_ada, JwtAlgorithm::HS256, SECRET);
     let first = sign_in(&node, &jwt).await.expect(201).json();
-    // The name was another one's: a token says nothing about him.
+    // The name `ada` belongs to another user. The token gives no access to that account, so a new user is created.
     assert_eq!(first["user"], "ada-2");
     let again = sign_in(&node, &jwt).await.expect(201).json();
     assert_eq!(again["user"], "ada-2");
@@ -178,7 +178,7 @@ async fn only_good_tokens_for_us_count() {
     );
 }
 
-/// Who is here already proves with his session and his token that both are he.
+/// An existing user links an identity by proving both: the account as the caller, and the identity with its token.
 #[tokio::test]
 async fn a_user_links_himself_and_a_name_links_nobody() {
     let node = node(issuer());

@@ -1,4 +1,4 @@
-//! Overview and feed: everything that concerns a user, over one connection.
+//! Tests the overview and the user feed, which delivers all of a user's events over one connection.
 
 use quorate_state_machine::{Command, NewMessage, SendMessages};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::stream::{Event, Stream, limits, until};
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
-/// Ann's rooms are den and tea, which bob is in too; his alone is pub.
+/// Returns a node with three groups: `den` (ann), `tea` (ann and bob) and `pub` (bob).
 async fn node() -> Node {
     let node = Node::furnished().await;
     for (room, members) in [("tea", json!(["ann", "bob"])), ("pub", json!(["bob"]))] {
@@ -37,7 +37,7 @@ fn rooms(overview: &Value) -> Vec<&str> {
     rooms.map(|room| room["room"].as_str().unwrap()).collect()
 }
 
-/// `event room seq` of each.
+/// Returns each event as the text `event room seq`.
 fn told(sync: &Value) -> Vec<String> {
     let events = sync["events"].as_array().unwrap().iter();
     let told = events.map(|event| {
@@ -67,7 +67,7 @@ async fn an_overview_has_the_newest_first() {
     node.say("tea", &["three"]).await;
     let first = overview(&node, ANN, "?limit=1").await;
     assert_eq!(rooms(&first), ["tea"]);
-    // What happens between two pages is for the feed, which goes on from the first.
+    // A change between two pages is delivered by the feed, which resumes from the first page's position.
     node.say("den", &["four"]).await;
     let cursor = first["next_cursor"].as_str().unwrap();
     let second = overview(&node, ANN, &format!("?limit=1&cursor={cursor}")).await;
@@ -105,14 +105,14 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
         "left tea",
     ];
 
-    // By long poll, at once and event by event.
+    // By long poll: first all events at once, then the rest after each event.
     let all = sync(&node, ANN, &start, "").await;
     let mine: Vec<String> = expected
         .iter()
         .filter(|told| **told != "message tea 1")
         .map(|t| (*t).to_owned())
         .collect();
-    assert_eq!(told(&all), mine, "of a room that he has left, he hears that only");
+    assert_eq!(told(&all), mine, "after leaving a room, ann gets only its `left` event");
     assert_eq!(all["events"][2]["data"]["summary"]["last_message"]["text"], "four");
     assert_eq!(all["more"], false);
     for (n, event) in all["events"].as_array().unwrap().iter().enumerate() {
@@ -123,7 +123,7 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
         );
     }
 
-    // Over one connection.
+    // The same events as a stream.
     let headers = [ANN, ("last-event-id", start.as_str().unwrap())];
     let mut stream = Stream::open_locally(&node, "/v1/stream", &headers).await;
     let events = stream.take(mine.len()).await;
@@ -140,7 +140,7 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
     let live = stream.take(2).await;
     let seen = |event: &Event| event.data["text"].as_str().unwrap().to_owned();
     assert_eq!(live.iter().map(seen).collect::<Vec<_>>(), ["six", "eight"]);
-    // In an open stream too, nothing of a room comes after its end.
+    // An open stream also reports that a room was deleted.
     node.ask("DELETE", "/v1/rooms/pub", &[]).await.expect(204);
     assert_eq!(stream.take(1).await[0].event, "left");
 }
@@ -161,7 +161,7 @@ async fn a_long_poll_waits_for_the_first_event() {
     assert_eq!(told(&nothing), Vec::<String>::new());
 }
 
-/// More comes than is kept for somebody who does not read, and he is to hear all the time where he is.
+/// The messages overflow the queue of a reader that does not read, and a bookmark is due every millisecond.
 #[tokio::test]
 async fn a_slow_reader_misses_nothing() {
     let node = Node::furnished_with(limits(|limits| {
@@ -177,7 +177,7 @@ async fn a_slow_reader_misses_nothing() {
     let mut seqs = Vec::new();
     in_time(async {
         while seqs.last() != Some(&700) {
-            let event = stream.next().await.expect("the stream goes on");
+            let event = stream.next().await.expect("the stream is still open");
             if event.event == "message" {
                 seqs.push(event.data["seq"].as_u64().unwrap());
             }
@@ -215,11 +215,11 @@ async fn whoever_was_away_for_long_is_told_what_concerns_him() {
             break;
         }
     }
-    // Profiles may have changed meanwhile: the client is told to ask again.
+    // Profiles may have changed meanwhile, so a `user` event makes the client fetch them again.
     assert_eq!(heard, ["message den 2", "user", "message tea 1"]);
 }
 
-/// In open mode only the name says who somebody is.
+/// In open mode a caller is identified only by name. The stream must not continue for a new user with the same name.
 #[tokio::test]
 async fn whoever_is_deleted_hears_nothing_more() {
     let node = node().await;

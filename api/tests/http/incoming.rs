@@ -1,4 +1,4 @@
-//! Incoming hooks.
+//! Tests incoming hooks.
 
 use quorate_api::ApiConfig;
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use crate::changes::{BOB, each};
 const ALL: &str = "/v1/rooms/den/incoming";
 const HELLO: &str = r#"{"text":"hello"}"#;
 
-/// The path of a new hook that posts as ann.
+/// Creates a hook that posts as ann. Returns the path of its URL.
 async fn create(node: &Node, name: &str) -> String {
     let headers = [("host", "chat.test:8443"), ("x-forwarded-proto", "https")];
     let body = json!({"name": name, "sender": "ann"}).to_string();

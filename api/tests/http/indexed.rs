@@ -1,4 +1,4 @@
-//! The search index of the node in memory: a real one, in a temporary folder.
+//! The search index of the in-memory replica. It is a real index, in a temporary folder.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -49,7 +49,7 @@ impl Indexed {
         self.folder.path().join("search")
     }
 
-    /// The disk has room for so many more steps or merges.
+    /// Simulates disk space for only this many more indexing steps or merges.
     pub(crate) fn allow(&self, steps: u64) {
         self.followed.steps.store(steps, Ordering::Relaxed);
     }

@@ -1,4 +1,4 @@
-//! Large bodies and answers: who is refused before they are parsed, and how much of the budgets one caller gets.
+//! Tests large bodies and responses: which are refused before parsing, and one caller's share of the memory budgets.
 
 use axum::body::Body;
 use quorate_api::{Accounts, ApiConfig, Limits};
@@ -110,7 +110,7 @@ async fn an_unread_page_above_the_callers_share_leaves_room_for_others() {
     node.ask("GET", MESSAGES, &BOB).await.expect(200);
 }
 
-/// With a limit of 30 the page begins as a quick question, with 500 as a long one.
+/// The page has 30 messages. It is refused both when the limit is exactly 30 and when it is the maximum, 500.
 #[tokio::test]
 async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
     let roomy = node(|_| ()).await;
@@ -126,7 +126,7 @@ async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
         assert_eq!(page["messages"].as_array().unwrap().len(), 30);
         tight.ask("GET", &path, &BOB).await.problem(429, "overloaded");
     }
-    // The refused pages have given their shares back.
+    // The refused pages have released their shares of the budget.
     tight
         .ask("GET", &format!("{MESSAGES}?limit=15"), &BOB)
         .await

@@ -1,5 +1,5 @@
-//! Who asks too often, and what happens at each bound on requests at work and on bytes in memory:
-//! the one beyond it hears so at once, and nobody else notices.
+//! Tests the rate limit, and the limits on concurrent requests and on bytes in memory. A request over a limit is
+//! refused at once, and other requests are unaffected.
 
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ async fn get_as(node: &Node, user: &str) -> Reply {
     node.ask("GET", "/v1/rooms/hall", &[("x-quorate-user", user)]).await
 }
 
-/// A body that comes as the test sends it.
+/// Returns a streamed body, and the sender with which the test feeds it.
 fn body_by_hand() -> (mpsc::Sender<Result<Bytes, std::io::Error>>, Body) {
     let (pieces, received) = mpsc::channel(8);
     (pieces, Body::from_stream(received))
@@ -76,7 +76,7 @@ async fn a_user_who_asks_too_often_is_told_when_to_come_back() {
         (&json!(true), &json!("not_applied"))
     );
     assert!(metric(&node, r#"quorate_http_refused_total{bound="user_rate"} 1"#).await);
-    // Others, root and whoever watches the node do not notice; what is no route is no request.
+    // Other users, root and health probes are unaffected. Requests to unknown paths are not rate-limited.
     get_as(&node, "bob").await.expect(200);
     for _ in 0..5 {
         assert_eq!(node.get("/v1/rooms/hall").await.expect(200).header("ratelimit"), "");
@@ -102,7 +102,7 @@ async fn a_rate_refusal_comes_before_all_that_costs_work() {
     node.call(request("POST", MESSAGES, &ann, endless))
         .await
         .problem(429, "rate_limited");
-    // Who names nobody gets no bucket for each slip.
+    // Invalid user names share one bucket, instead of getting a new one each.
     get_as(&node, "").await.expect(400);
     get_as(&node, "%zz").await.problem(429, "rate_limited");
 }
@@ -114,7 +114,8 @@ async fn without_a_limit_nothing_is_said_of_one() {
     assert_eq!((reply.header("ratelimit"), reply.header("ratelimit-policy")), ("", ""));
 }
 
-/// Fills one class with requests that wait in the replica, and asks for one more of each.
+/// Fills one request class by holding the request `held` in the replica. Asserts that meanwhile the `refused` requests
+/// get 429 and the `served` requests reach the replica.
 async fn full(node: &Node, held: (&str, &str, &str), refused: &[(&str, &str)], served: &[(&str, &str)]) {
     let text = |method: &str| if method == "GET" { "" } else { r#"{"text":"a"}"# };
     let arrived = || {
@@ -148,7 +149,7 @@ async fn full(node: &Node, held: (&str, &str, &str), refused: &[(&str, &str)], s
             })
             .await;
         }
-        // Whoever watches the node still can.
+        // Health probes and metrics still work.
         node.get("/livez").await.expect(200);
         node.get("/metrics").await.expect(200);
         node.replica.hold(false);
@@ -215,7 +216,7 @@ async fn bodies_that_drip_keep_out_only_their_like() {
         let expects = [JSON[0], ("expect", "100-continue")];
         let refused = node.call(request("POST", MESSAGES, &expects, other)).await;
         refused.problem(429, "overloaded");
-        // Neither the only place of a write is taken, nor does a body that is there need one to arrive.
+        // The slow body does not hold the only write permit, and a body that is already complete needs no body permit.
         node.post(MESSAGES, json!({"text": "b"})).await.expect(201);
         pieces.send(Ok(r#""a"}"#.into())).await.unwrap();
         drop(pieces);
@@ -241,7 +242,7 @@ async fn a_body_that_drips_is_a_408_before_its_whole_time_is_over() {
         }
     };
     let reply = in_time(async {
-        tokio::select! { reply = sent => reply, () = drip => unreachable!("it drips for ever") }
+        tokio::select! { reply = sent => reply, () = drip => unreachable!("the sender loops forever") }
     })
     .await;
     let problem = reply.problem(408, "bad_request");
@@ -257,13 +258,13 @@ async fn bodies_in_memory_have_a_bound_for_the_whole_node() {
         let begun = format!(r#"{{"text":"{}"#, "x".repeat(3000));
         pieces.send(Ok(begun.into())).await.unwrap();
         until_metric(&node, r#"quorate_http_requests_in_flight{class="bodies"} 1"#).await;
-        // A body is counted as it comes: announcing much takes nothing from others.
+        // Only the bytes received so far count against the budget, not the announced length.
         let text = json!({"text": "x".repeat(2000)});
         in_time(async {
             loop {
                 let reply = node.post(MESSAGES, text.clone()).await;
                 match reply.status.as_u16() {
-                    // What was sent is not read yet.
+                    // The node has not read the slow body's first piece yet.
                     201 => tokio::task::yield_now().await,
                     _ => return reply.problem(429, "overloaded"),
                 }

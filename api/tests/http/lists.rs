@@ -1,4 +1,4 @@
-//! Lists by pages.
+//! Tests the pagination of lists.
 
 use serde_json::{Value, json};
 

@@ -1,5 +1,5 @@
-//! Locks: who has them, who waits, and what becomes of those who go away. The replicated clock moves only
-//! when a test moves it.
+//! Tests locks: holders, waiters, and clients that disconnect. The replicated clock advances only when a test advances
+//! it.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(crate) fn owners(list: &Value) -> Vec<&str> {
     items.map(|item| item["owner"].as_str().unwrap()).collect()
 }
 
-/// Until so many wait for the lock.
+/// Waits until the lock has this many waiters.
 pub(crate) async fn until_waiting(replica: &MemoryReplica, waiters: u32) {
     in_time(async {
         while replica.waiters("deploy") != waiters {
@@ -117,7 +117,7 @@ async fn who_is_refused_hears_who_holds_the_lock_and_who_waits() {
             (&problem["retryable"], &problem["outcome"]),
             (&json!(true), &json!("not_applied"))
         );
-        // Other refusals do not have it.
+        // Other refusals do not list the holders.
         let problem = release(&node, 1).await.problem(412, "lock_lost");
         assert!(problem.get("holders").is_none());
         release(&node, token).await.expect(204);
@@ -177,7 +177,7 @@ async fn a_wait_ends_at_its_deadline_and_a_grant_has_what_is_left() {
         node.replica.advance(1);
         assert_eq!(node.replica.waiters("deploy"), 1);
         tells.await.unwrap();
-        // Ann's time is over: it is Carol's turn. Her answer is held up on its way.
+        // Ann's ttl expires and Carol gets the lock. The response to Carol is delayed by 300 ms.
         node.replica.hold(true);
         node.replica.advance(4000);
         node.replica.set_clock_ahead(300);
@@ -240,7 +240,7 @@ async fn a_write_under_a_lock_goes_through_with_the_live_token_only() {
     assert_eq!(send(live).await.expect(201).json()["seq"], 1);
     release(&node, live).await.expect(204);
     send(live).await.problem(412, "lock_lost");
-    // Locks themselves may be guarded by one.
+    // A lock request can itself be guarded by another lock.
     let guard = [("if-lock", "deploy;token=1")];
     let other = json!({"owner": "x", "ttl_ms": 1000}).to_string();
     node.send("PUT", "/v1/locks/other", &guard, other)
@@ -291,7 +291,7 @@ async fn a_wait_that_is_asked_for_again_is_the_same_wait() {
     let granted = first.expect(200).json();
     assert_eq!(granted, second.expect(200).json());
 
-    // And once more, when it is decided.
+    // Repeat the request once more, after the lock was granted.
     let third = acquire(&node, "bob", 60_000, Some("k1")).await;
     assert_eq!(third.header("idempotency-replayed"), "true");
     assert_eq!(third.expect(200).json(), granted);
@@ -305,7 +305,7 @@ async fn a_wait_that_is_asked_for_again_is_the_same_wait() {
     assert_eq!(owners(&again.problem(409, "lock_held")["holders"]), ["bob"]);
 }
 
-/// A waiting request on a connection of its own, which the test may close.
+/// Sends a waiting lock request on a new connection, which the test may close.
 async fn ask_and_wait(node: &Served, owner: &str, key: Option<&str>) -> tokio::net::TcpStream {
     let mut socket = node.connect().await;
     let body = json!({"owner": owner, "ttl_ms": 5000, "wait_ms": 60_000}).to_string();
@@ -343,7 +343,7 @@ async fn who_closes_his_connection_waits_no_more() {
 #[tokio::test]
 async fn what_is_granted_to_nobody_is_given_back() {
     let node = Served::start(|_| ()).await;
-    // The lock is granted at once, and the answer held up until the client is gone.
+    // The lock is granted at once, but the response is held back until the client has disconnected.
     node.replica.hold_outcomes(true);
     let bob = ask_and_wait(&node, "bob", None).await;
     in_time(async {
@@ -396,7 +396,7 @@ async fn whoever_asked_last_under_a_key_owns_the_wait() {
     };
     writes(before + 1).await;
     drop(first);
-    // The first is given up, and that changes nothing.
+    // The node abandons the first request, which has no effect.
     writes(before + 2).await;
     {
         let writes = node.replica.writes.lock().unwrap();
@@ -427,7 +427,7 @@ async fn a_node_that_goes_down_sends_those_who_wait_elsewhere() {
         assert!(answer.contains(r#""code":"shutting_down""#), "{answer}");
         assert!(answer.contains(r#""outcome":"unknown""#), "{answer}");
     }
-    // Who can come back under his key keeps his place until the leader knows that the node is gone.
+    // A waiter with an idempotency key can retry, so it stays queued until the leader knows that the node is gone.
     until_waiting(&node.replica, 1).await;
     assert_eq!(node.replica.first_waiter("deploy").as_deref(), Some("carol"));
 }
@@ -452,7 +452,7 @@ async fn an_unknown_outcome_is_given_up_and_a_key_gets_time_to_come_back() {
         .await;
     };
     let unknown = || ReplicaError::CommitUnknown("the leader is gone".to_owned());
-    // What was certainly never proposed needs no giving up.
+    // A request that was certainly never proposed need not be abandoned.
     node.replica.fail_next_write(ReplicaError::NoLeader);
     acquire(&node, "bob", 0, None).await.problem(503, "no_leader");
     node.replica.fail_next_write(unknown());
@@ -463,13 +463,13 @@ async fn an_unknown_outcome_is_given_up_and_a_key_gets_time_to_come_back() {
     acquire(&node, "ann", 0, Some("k1"))
         .await
         .problem(504, "commit_unknown");
-    // Whatever could be done at once would be done now.
+    // Yield, so that an immediate `AbandonLock` would have been proposed by now.
     for _ in 0..100 {
         tokio::task::yield_now().await;
     }
     assert_eq!(abandoned(), 1);
     let again = acquire(&node, "ann", 0, Some("k1")).await.expect(200).json();
-    // Whatever the first attempt does now, the lock is the second one's.
+    // The retry owns the lock, so abandoning the first attempt does not release it.
     until_abandoned(2).await;
     assert_eq!(shown(&node).await["holders"][0]["token"], again["token"]);
     assert_eq!(abandoned(), 2);
@@ -479,7 +479,7 @@ async fn an_unknown_outcome_is_given_up_and_a_key_gets_time_to_come_back() {
 async fn a_wait_of_which_nobody_says_anything_ends_all_the_same() {
     let node = Node::new();
     token(&node, "ann").await;
-    // No tick comes. The request has its own time and that of the wait.
+    // No tick ends the wait. The request times out after its own time-out plus `wait_ms`.
     let begun = std::time::Instant::now();
     let body = json!({"owner": "bob", "ttl_ms": 5000, "wait_ms": 300}).to_string();
     let answer = node.send("PUT", DEPLOY, &[("request-timeout-ms", "200")], body).await;
@@ -582,7 +582,7 @@ async fn bad_input_changes_nothing() {
         .await
         .problem(404, "not_found");
     node.ask("PATCH", DEPLOY, &[]).await.problem(405, "method_not_allowed");
-    // The bounds themselves are fine.
+    // Values exactly at the limits are accepted.
     let largest = json!({"owner": "x".repeat(128), "ttl_ms": 3_600_000, "wait_ms": 3_600_000,
                          "data": "x".repeat(4094)});
     let path = format!("/v1/locks/{}", "x".repeat(128));

@@ -1,5 +1,5 @@
-//! The HTTP interface as its callers see it, over a node of one in memory. Most tests call the
-//! router as a function; those about sockets bind port 0.
+//! Tests the HTTP API from a caller's point of view, against a single in-memory node. Most tests call the router as a
+//! function. Tests that need sockets bind port 0.
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! A node of one in memory: the real rules over the memory view, without a log.
+//! A single-node replica for tests. It runs the real state machine in memory, without a Raft log.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -31,39 +31,40 @@ pub(crate) struct MemoryReplica {
     index: OnceLock<Indexed>,
     pub(crate) files: Arc<MemoryFiles>,
     topics: Mutex<BTreeMap<Topic, watch::Sender<u64>>>,
-    /// The replicated clock: stands still until a test moves it.
+    /// The replicated clock. It advances only when a test advances it.
     elapsed_ms: AtomicU64,
     status: Mutex<NodeStatus>,
-    /// Each request takes one of them instead of an answer.
+    /// Injected errors. Each read or write fails with the next one, if there is any.
     faults: Mutex<VecDeque<ReplicaError>>,
-    /// The same, for writes alone.
+    /// Injected errors for writes only.
     write_faults: Mutex<VecDeque<ReplicaError>>,
-    /// Requests wait while it is true.
+    /// While `true`, requests wait before they execute.
     held: watch::Sender<bool>,
-    /// Answers of reads, taken from the state already, wait while it is true.
+    /// While `true`, reads wait after they have read the state.
     answers_held: watch::Sender<bool>,
-    /// Outcomes of writes, applied already, wait while it is true.
+    /// While `true`, writes wait after they have been applied.
     outcomes_held: watch::Sender<bool>,
-    /// How many answers wait.
+    /// The number of reads that `answers_held` is holding back.
     pub(crate) answers_waiting: AtomicUsize,
     whispers: broadcast::Sender<Bytes>,
-    /// Notifications and hooks are sent. Off at first: their senders would take the faults that are meant for requests.
+    /// Whether notifications and hooks are sent. Off by default, because their senders would consume the injected
+    /// errors that are meant for requests.
     pub(crate) notifies: AtomicBool,
-    /// The options of every write and read, as the replica got them.
+    /// Every write with its options, as the replica received it. `reads` has the options of every read.
     pub(crate) writes: Mutex<Vec<(Envelope, WriteOptions)>>,
     pub(crate) reads: Mutex<Vec<ReadOptions>>,
     pub(crate) admin: Mutex<Admin>,
     pub(crate) shutting_down: CancellationToken,
 }
 
-/// The administrator's side: nothing happens, but what is asked is kept, and answers are scripted.
+/// A mock of cluster administration. It records the calls and returns scripted results.
 #[derive(Default)]
 pub(crate) struct Admin {
-    /// With the deadline, where the question has one.
+    /// The calls so far, each with its deadline if it has one.
     pub(crate) asked: Vec<(Asked, Option<Instant>)>,
-    /// Each question takes one of them instead of an answer.
+    /// Injected errors. Each call fails with the next one, if there is any.
     pub(crate) faults: VecDeque<AdminError>,
-    /// The next verification.
+    /// The result of the next `verify` call.
     pub(crate) verification: Option<Verification>,
     pub(crate) changes: Vec<Change>,
 }
@@ -86,7 +87,7 @@ impl MemoryReplica {
         replica
     }
 
-    /// Another one, which goes on from the state and the clock of this one.
+    /// Returns an independent replica that starts with a copy of this one's state and clock. They share the file store.
     pub(crate) fn twin(&self) -> Arc<Self> {
         Self::with(
             self.state().restore(),
@@ -101,7 +102,7 @@ impl MemoryReplica {
             leader: Some(1),
             term: 7,
             state: RaftState::Leader,
-            // Set for each answer from the state.
+            // A placeholder: `status` reads the real position from the state.
             position: Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(0)),
             elapsed_ms: 0,
             home: Home { node: 1, run: RunId(1) },
@@ -128,12 +129,12 @@ impl MemoryReplica {
         })
     }
 
-    /// All that the log has brought about so far.
+    /// Returns a snapshot of the current state.
     pub(crate) fn state(&self) -> MemoryView {
         self.state.lock().unwrap().snapshot()
     }
 
-    /// The search index. The first call starts it, with room for so many steps.
+    /// Returns the search index. The first call starts it, with disk space for `steps` indexing steps.
     pub(crate) fn index(&self, steps: u64, change: impl FnOnce(&mut Options)) -> &Indexed {
         self.index
             .get_or_init(|| Indexed::new(self.state.clone(), steps, change))
@@ -143,7 +144,7 @@ impl MemoryReplica {
         *self.state.lock().unwrap() = state.restore();
     }
 
-    /// As if the state were restored from a backup.
+    /// Begins a new epoch, as if the state had been restored from a backup.
     pub(crate) fn begin(&self, mut life: NewLife) {
         let mut state = self.state.lock().unwrap();
         while let Some(changes) = life.next(&*state).unwrap() {
@@ -151,7 +152,7 @@ impl MemoryReplica {
         }
     }
 
-    /// Moves the replicated clock on, and sweeps what has expired.
+    /// Advances the replicated clock and applies a tick, which removes expired items.
     pub(crate) fn advance(&self, ms: u64) {
         self.elapsed_ms.fetch_add(ms, Ordering::Relaxed);
         self.apply_at_once([Command::Tick(Tick)]);
@@ -165,23 +166,23 @@ impl MemoryReplica {
         self.write_faults.lock().unwrap().push_back(error);
     }
 
-    /// Faults that no request has met.
+    /// Returns the number of injected errors that no request has consumed.
     pub(crate) fn faults_left(&self) -> usize {
         let admin = self.admin.lock().unwrap().faults.len();
         self.faults.lock().unwrap().len() + self.write_faults.lock().unwrap().len() + admin
     }
 
-    /// Moves the clock as this node reckons it, without an entry.
+    /// Advances the node's clock without applying an entry.
     pub(crate) fn set_clock_ahead(&self, ms: u64) {
         self.elapsed_ms.fetch_add(ms, Ordering::Relaxed);
     }
 
-    /// None: never used.
+    /// Returns the lock, or `None` if it was never used.
     fn lock(&self, lock: &str) -> Option<Lock> {
         self.ask(GetLock { lock: lock.to_owned() }).answer.ok()
     }
 
-    /// How many wait for the lock.
+    /// Returns the number of waiters for the lock.
     pub(crate) fn waiters(&self, lock: &str) -> u32 {
         self.lock(lock).map_or(0, |lock| lock.waiters)
     }
@@ -203,12 +204,12 @@ impl MemoryReplica {
         self.held.send_replace(held);
     }
 
-    /// Keeps writes from returning what they have done, until called with false.
+    /// Makes writes wait after they are applied, until called with false.
     pub(crate) fn hold_outcomes(&self, held: bool) {
         self.outcomes_held.send_replace(held);
     }
 
-    /// Keeps reads from returning what they have read, until called with false.
+    /// Makes reads wait after they have read the state, until called with false.
     pub(crate) fn hold_answers(&self, held: bool) {
         self.answers_held.send_replace(held);
     }
@@ -217,7 +218,7 @@ impl MemoryReplica {
         self.faults.lock().unwrap().pop_front().map_or(Ok(()), Err)
     }
 
-    /// Notes the question, and takes its fault if there is one.
+    /// Records the call, and fails with the next injected error if there is one.
     async fn administer(&self, asked: Asked, deadline: Option<Instant>) -> Result<(), AdminError> {
         let fault = {
             let mut admin = self.admin.lock().unwrap();
@@ -232,7 +233,7 @@ impl MemoryReplica {
         held.subscribe().wait_for(|held| !held).await.unwrap();
     }
 
-    /// Applies the envelopes as one entry, and hints at what they changed.
+    /// Applies the envelopes as one entry, and notifies the watchers of the changed topics.
     fn apply(&self, envelopes: Vec<Envelope>) -> Vec<Outcome> {
         let mut state = self.state.lock().unwrap();
         let mut overlay = Overlay::new(state.clone());
@@ -256,7 +257,7 @@ impl MemoryReplica {
         outcomes
     }
 
-    /// Commands of root, with nothing in between.
+    /// Applies the commands as root, in one entry.
     pub(crate) fn apply_at_once(&self, commands: impl IntoIterator<Item = Command>) {
         let envelope = |command| Envelope {
             space: SpaceId::MAIN,
@@ -271,7 +272,7 @@ impl MemoryReplica {
         }
     }
 
-    /// What the state answers root.
+    /// Queries the state as root.
     fn ask<Q: Ask>(&self, question: Q) -> Answered<Q::Answer> {
         let mut asked = Query {
             space: SpaceId::MAIN,
@@ -450,7 +451,7 @@ impl Replica for MemoryReplica {
         .boxed()
     }
 
-    /// One file in two pieces.
+    /// Returns a backup with one file in two pieces.
     fn begin_backup(&self, _level: Level, deadline: Instant) -> BoxFuture<'_, Result<Backup, AdminError>> {
         async move {
             self.administer(Asked::Backup, Some(deadline)).await?;
@@ -484,7 +485,7 @@ impl Replica for MemoryReplica {
         .boxed()
     }
 
-    /// There is no other node.
+    /// Returns the local store, because there are no other nodes to replicate to.
     fn files(&self) -> Option<SharedFileStore> {
         Some(self.files.clone())
     }

@@ -1,4 +1,4 @@
-//! Sending and history.
+//! Tests sending messages and reading a room's history.
 
 use serde_json::{Value, json};
 

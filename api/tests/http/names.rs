@@ -1,11 +1,12 @@
-//! Names that look like others, or mean something else in a URL: nothing new gets them, and what has one keeps it.
+//! Tests names that look like other names or have a special meaning in a URL. New users and rooms cannot have such a
+//! name, but existing ones keep theirs.
 
 use quorate_state_machine::{Command, CreateUser};
 use serde_json::json;
 
 use crate::caller::Node;
 
-/// `kim` with a space of no width behind it, and how it stands in a path.
+/// `kim` followed by a zero-width space. `IN_PATH` is its percent-encoded form.
 const UNSEEN: &str = "kim\u{200b}";
 const IN_PATH: &str = "kim%E2%80%8B";
 
@@ -22,7 +23,7 @@ async fn nothing_new_has_a_name_that_nobody_can_tell_from_another() {
             assert!(problem["detail"].as_str().unwrap().starts_with(field), "{problem}");
         }
     }
-    // As Persian and emoji are written.
+    // Persian and emoji need invisible joiners and selectors, so these are allowed.
     for name in ["می\u{200c}خواهم", "👩\u{200d}🚀", "❤\u{fe0f}"] {
         node.post("/v1/users", json!({ "user": name })).await.expect(201);
     }
@@ -39,7 +40,7 @@ async fn what_has_such_a_name_keeps_it() {
         attributes: None,
     });
     node.replica.apply_at_once([user]);
-    // As a script makes sure each day that the user is there.
+    // A script that creates the user each day, to ensure that it exists, still gets 409 rather than 400.
     node.post("/v1/users", json!({ "user": UNSEEN }))
         .await
         .problem(409, "already_exists");

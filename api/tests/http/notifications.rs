@@ -1,4 +1,4 @@
-//! Notifications as a web hook gets them. Every URL here leads to a listener of the test.
+//! Tests notifications as a web hook receives them. Every URL here points to a listener that the test starts.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
@@ -19,7 +19,8 @@ use crate::stream::Stream;
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
-/// Answers the first request to `/503` with 503, and so on; `/hang` never; all else with 200.
+/// A web hook receiver. The first request to a path like `/503` gets that status, `/hang` never gets a response, and
+/// all other requests get 200.
 struct Hook {
     port: u16,
     got: Arc<Mutex<Vec<(String, Value)>>>,
@@ -64,7 +65,8 @@ impl Hook {
         there.map(|(_, body)| body["text"].clone()).collect()
     }
 
-    /// A device gets its notifications in order, so nothing earlier comes after the last of these.
+    /// Asserts that the device has received exactly these texts. Notifications arrive in order, so no earlier one can
+    /// follow the last of them.
     async fn expect(&self, name: &str, texts: &[&str]) {
         until(async || self.texts(name).len() >= texts.len()).await;
         assert_eq!(self.texts(name), texts, "{name}");
@@ -199,7 +201,7 @@ async fn of_two_nodes_that_believe_they_lead_one_sends() {
     let _deposed = Node::over(node.replica.clone(), allowing_loopback());
     hook.add(&node, ANN, "ann").await;
     call_both(&node, "one").await;
-    // Both find it before either claims it, and the first claim has to be repeated.
+    // Both nodes find the notification before either claims it, and the first claim has to be retried.
     node.replica.hold_answers(true);
     until(async || node.replica.answers_waiting.load(Ordering::Relaxed) == 2).await;
     node.replica
@@ -242,6 +244,6 @@ async fn without_devices_or_changes_the_store_is_left_alone() {
     hook.add(&node, ANN, "ann").await;
     after_a_minute().await;
     node.say("tea", &["calls", "nobody"]).await;
-    assert_eq!(after_a_minute().await.0, 1, "the mark keeps up");
+    assert_eq!(after_a_minute().await.0, 1, "one claim advances the mark");
     assert_eq!(after_a_minute().await, (1, 0));
 }

@@ -1,5 +1,5 @@
-//! The interface's description of itself agrees with what is there: the routes, the answers, the
-//! errors, docs/api and docs/BUS.md. That every answer of every test is as the document says is `contract`'s.
+//! Tests that the OpenAPI document matches the routes, the responses, the error codes, docs/api and docs/BUS.md. The
+//! module `contract` checks the responses of all other tests against the document.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::contract;
 
 const BUS_MD: &str = include_str!("../../../docs/BUS.md");
 
-/// docs/API.md and all its chapters. The folder is listed, so that no new chapter escapes the tests.
+/// Returns docs/API.md and all its chapters. It lists the folder, so that new chapters are included automatically.
 fn api_chapters() -> String {
     let docs = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
     let entries = std::fs::read_dir(docs.join("api")).unwrap();
@@ -25,7 +25,7 @@ fn api_chapters() -> String {
         .join("\n")
 }
 
-/// Method, path and what the document says of them.
+/// Returns the method, path and description of each operation in the document.
 pub(crate) fn operations(document: &Value) -> Vec<(String, &str, &Value)> {
     let paths = document["paths"].as_object().unwrap();
     let all = paths.iter().flat_map(|(path, item)| {
@@ -35,7 +35,7 @@ pub(crate) fn operations(document: &Value) -> Vec<(String, &str, &Value)> {
     all.collect()
 }
 
-/// A path that leads to the route, whether what it names is there or not.
+/// Returns a path that matches the route. The entities that it names need not exist.
 fn some_path(route: &str) -> String {
     route.replace("{seq}", "1").replace("{id}", "2").replace(['{', '}'], "")
 }
@@ -52,7 +52,7 @@ async fn it_is_an_openapi_document() {
     if let Err(error) = schemas.validate(document, index) {
         panic!("{error:#}");
     }
-    // That schema leaves the schemas inside a document alone; to compile one is to check it.
+    // The OpenAPI schema does not validate the schemas inside a document. Compiling them does.
     compiler
         .add_resource("http://quorate/openapi.json", document.clone())
         .unwrap();
@@ -107,7 +107,7 @@ async fn every_operation_says_what_it_is() {
     for (method, path, operation) in operations(document) {
         let what = format!("{method} {path}");
         let id = operation["operationId"].as_str().unwrap();
-        assert!(!id.is_empty() && ids.insert(id), "{what}: {id:?} is nothing, or taken");
+        assert!(!id.is_empty() && ids.insert(id), "{what}: {id:?} is empty or a duplicate");
         assert!(!operation["summary"].as_str().unwrap().is_empty(), "{what}");
         let tag = &operation["tags"][0];
         let tags = document["tags"].as_array().unwrap();
@@ -132,8 +132,8 @@ async fn every_operation_says_what_it_is() {
     }
 }
 
-/// The table has one door (`Table::add`), and what goes through it is described; here is asked which
-/// methods really are there.
+/// `Table::add` is the only way to add a route, and it also documents the route. This test asks the router which
+/// methods each path really has.
 #[tokio::test]
 async fn the_routes_are_those_of_the_document() {
     let node = Node::furnished().await;
@@ -149,10 +149,10 @@ async fn the_routes_are_those_of_the_document() {
         reply.problem(405, "method_not_allowed");
     }
     let doors = include_str!("../../src/routes/mod.rs").matches(".route(").count();
-    assert_eq!(doors, 1, "a route that goes past Table::add is not described");
+    assert_eq!(doors, 1, "a route that bypasses Table::add is not documented");
 }
 
-/// `GET /v1/rooms/{room}` and the like, as they begin a line of a block of code.
+/// Returns the routes in the docs: lines that begin like `GET /v1/rooms/{room}`.
 fn routes_of_the_docs() -> BTreeSet<(String, String)> {
     let chapters = api_chapters();
     let lines = chapters.lines().chain(BUS_MD.lines()).filter_map(|line| {
@@ -173,7 +173,7 @@ async fn the_docs_have_the_same_routes() {
     let written = routes_of_the_docs();
     let mut described = BTreeSet::new();
     for (method, path, _) in operations(document) {
-        // Said in words: the same routes are there under /api.
+        // The docs mention the aliases under `/api` only in prose.
         described.insert((method, path.replacen("/api/", "/v1/", 1)));
     }
     let missing: Vec<_> = described.difference(&written).collect();
@@ -182,7 +182,7 @@ async fn the_docs_have_the_same_routes() {
         "neither in docs/api nor in docs/BUS.md: {missing:?}"
     );
     let invented: Vec<_> = written.difference(&described).collect();
-    assert!(invented.is_empty(), "in the docs, and no routes: {invented:?}");
+    assert!(invented.is_empty(), "in the docs, but not routes: {invented:?}");
     assert!(api_chapters().contains("`/api/users`"));
 }
 
@@ -213,10 +213,10 @@ async fn the_codes_of_errors_are_the_same_everywhere() {
     }
 }
 
-/// Stands for the token of the lock that was taken before.
+/// A placeholder for the token of the lock that an earlier request acquired.
 const TOKEN: &str = "TOKEN";
 
-/// A request of each operation that it answers with what it is for, in an order in which it can.
+/// Returns a typical request for each operation, with its expected status. Later requests depend on earlier ones.
 fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
     vec![
         (
@@ -415,7 +415,7 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
     ]
 }
 
-/// `Node::call` holds the answers against their schemas.
+/// `Node::call` validates each response against its schema.
 #[tokio::test]
 async fn every_route_answers_as_it_says() {
     let document = contract::document().await;
@@ -449,8 +449,9 @@ async fn every_route_answers_as_it_says() {
     }
     let mut rest = operations(document);
     rest.retain(|(method, path, _)| !asked.contains(&(method.as_str(), path)));
-    // Neither a stream nor a socket ends, a session is ended by its own token, and root has neither feed nor receipts: `stream`,
-    // `websocket`, `sessions`, `inbox` and the files of the bus have their tests, whose answers are held against the document too.
+    // The remaining routes do not fit this test: streams and sockets never end, signing out needs a session token, and
+    // root has no feed or receipts. The modules `stream`, `websocket`, `sessions`, `inbox` and those of the bus test
+    // them, and also check the responses against the document.
     let rest: Vec<_> = rest.iter().map(|(_, path, _)| *path).collect();
     assert_eq!(
         rest,

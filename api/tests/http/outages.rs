@@ -1,4 +1,4 @@
-//! What the caller hears when the cluster cannot do what he asks, and when the node is full.
+//! Tests the responses when the node cannot serve a request itself or in time: redirects and time-outs.
 
 use std::time::{Duration, Instant};
 

@@ -1,8 +1,8 @@
-//! The page that every node serves.
+//! Tests the web page that every node serves.
 
 use crate::caller::Node;
 
-/// The page may ask only nodes, and runs only what the node serves.
+/// The content security policy lets the page connect only to nodes, and run only scripts that the node serves.
 #[tokio::test]
 async fn a_browser_is_told_what_the_page_may_do() {
     let node = Node::new();
@@ -20,7 +20,7 @@ async fn a_browser_is_told_what_the_page_may_do() {
         html.contains(&format!(r#"name="quorate-nodes" content="{urls}""#)),
         "{html}"
     );
-    // All that it needs is served beside it.
+    // The node also serves every asset that the page refers to.
     let parts = html.split(['"']).filter(|text| text.starts_with("page/"));
     let mut count = 0;
     for part in parts {

@@ -1,5 +1,5 @@
-//! Pages of history that others have read before: their bytes are kept, and are given to nobody whom the state would
-//! not give them to, nor when the state says something else by now.
+//! Tests the message cache for pages of history. A cached message is never served to a caller who may not read it, or
+//! after it has changed.
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ const PAGE: &str = "/v1/rooms/club/messages";
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
-/// A group of ann and bob with three messages.
+/// Returns a node with the group `club`, which has ann, bob and three messages.
 async fn club() -> Node {
     let node = Node::furnished().await;
     found(&node).await;
@@ -28,7 +28,7 @@ async fn texts(node: &Node, who: (&str, &str)) -> Vec<Value> {
     messages.iter().map(|message| message["text"].clone()).collect()
 }
 
-/// Messages that were read from the state and written out, and those whose bytes were there.
+/// Returns the numbers of cache misses (messages read from the state and encoded) and of cache hits.
 async fn counts(node: &Node) -> (u64, u64) {
     let text = String::from_utf8(node.get("/metrics").await.body).unwrap();
     let metric = |name: &str| -> u64 {
@@ -48,7 +48,7 @@ async fn a_page_is_written_out_once_and_is_the_same_page() {
     let second = node.ask("GET", PAGE, &[BOB]).await.expect(200);
     assert_eq!(first.body, second.body);
     assert_eq!(counts(&node).await, (3, 3));
-    // A part of it, and more than it.
+    // Read a part of the cached page, then a page that extends beyond it.
     let part = node.get(&format!("{PAGE}?after=1&limit=1")).await.expect(200).json();
     assert_eq!(
         (
@@ -62,7 +62,7 @@ async fn a_page_is_written_out_once_and_is_the_same_page() {
     node.say("club", &["four"]).await;
     assert_eq!(texts(&node, ANN).await, ["one", "two", "three", "four"]);
     assert_eq!(counts(&node).await, (4, 7));
-    // Each message is what it is alone.
+    // Each message in the page equals that message read on its own.
     let page = node.get(PAGE).await.expect(200).json();
     for seq in 1..=4 {
         let alone = node.get(&format!("{PAGE}/{seq}")).await.expect(200).json();
@@ -104,5 +104,5 @@ async fn a_page_that_others_have_read_is_for_members_only() {
     node.ask("DELETE", "/v1/rooms/club/members/eve", &[]).await.expect(204);
     node.ask("GET", PAGE, &[eve]).await.problem(403, "not_a_member");
     assert_eq!(texts(&node, BOB).await.len(), 3);
-    assert_eq!(counts(&node).await, (3, 6), "it was kept all the time");
+    assert_eq!(counts(&node).await, (3, 6), "the page stayed in the cache");
 }

@@ -1,4 +1,4 @@
-//! Who is typing, and who is there: told over the feeds, and not stored.
+//! Tests typing and presence events, which feeds deliver but the store does not keep.
 
 use serde_json::json;
 
@@ -40,7 +40,7 @@ async fn a_feed_tells_who_types_and_who_is_there() {
         .await;
         let away = json!({"user": "bob", "state": "away", "status": "at lunch"});
         assert_eq!(stream.expect("presence").await.data, away);
-        // Whoever comes later is told at once.
+        // A stream that opens later gets the current presence at once.
         let mut late = Stream::open(&node, "/v1/stream?presence=bob", &[ANN]).await;
         late.expect("bookmark").await;
         assert_eq!(late.expect("presence").await.data, away);
@@ -52,11 +52,11 @@ async fn a_feed_tells_who_types_and_who_is_there() {
             asked.json()["presence"],
             json!([away, {"user": "ann", "state": "online"}])
         );
-        // What is told in passing moves nobody on: messages come as ever.
+        // Typing and presence events do not advance the feed's position, so messages arrive as usual.
         node.say("tea", &["hello"]).await;
         stream.expect("message").await;
     })
     .await;
     let stored = node.replica.state().iter().count() - state.iter().count();
-    assert_eq!(stored, 3, "a message, its place in the journal, and the index by kind");
+    assert_eq!(stored, 3, "a message, its journal row, and the index by kind");
 }

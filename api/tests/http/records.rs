@@ -1,4 +1,4 @@
-//! Records: values with revisions, their guards, their end, and lists of them.
+//! Tests records: revisions, conditional writes, expiry and lists.
 
 use serde_json::{Value, json};
 

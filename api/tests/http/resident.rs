@@ -1,10 +1,11 @@
-//! Measures how much resident memory some work takes at its peak. It needs Linux.
+//! Measures the peak resident memory of a piece of work. Linux only.
 
 use std::process::Command;
 
 const INSIDE: &str = "QUORATE_TEST_MEASURES";
 
-/// Runs the test again in a process of its own, whose allocator gives freed memory back at once. True in that process.
+/// Reruns the test in a child process whose allocator releases freed memory at once. Returns `true` in the child, and
+/// `false` in the parent after the child has passed.
 pub(crate) fn in_own_process(test: &str) -> bool {
     if std::env::var_os(INSIDE).is_some() {
         return true;
@@ -26,7 +27,7 @@ pub(crate) fn in_own_process(test: &str) -> bool {
     false
 }
 
-/// By how many bytes the peak was above the beginning. Code that is paged in does not count.
+/// Runs `work`, and returns its result and the peak growth of resident memory in bytes. Paged-in code does not count.
 pub(crate) async fn peak_of<T>(work: impl Future<Output = T>) -> (T, usize) {
     let before = status_bytes("RssAnon:");
     std::fs::write("/proc/self/clear_refs", "5").unwrap();

@@ -1,4 +1,4 @@
-//! Search: what is found, by whom, and in which order.
+//! Tests search: matching, permissions and the order of results.
 
 mod index;
 
@@ -14,7 +14,7 @@ use crate::caller::{Node, in_time};
 
 const NOTHING: [&str; 0] = [];
 
-/// As the node answers now.
+/// Searches once, even if the index has not caught up.
 async fn ask(node: &Node, user: &str, query: &str) -> Value {
     let headers = Vec::from_iter((user != "root").then_some(("x-quorate-user", user)));
     let path = format!("/v1/search?q={query}");
@@ -30,7 +30,7 @@ async fn until(mut holds: impl AsyncFnMut() -> bool) {
     .await;
 }
 
-/// The first answer that is complete.
+/// Repeats the search until the result is complete, and returns that page.
 pub(crate) async fn page(node: &Node, user: &str, query: &str) -> Value {
     let mut page = Value::Null;
     until(async || {
@@ -45,7 +45,7 @@ async fn found(node: &Node, user: &str, query: &str) -> Vec<String> {
     marked(&page(node, user, query).await)
 }
 
-/// The excerpts, with matches in brackets.
+/// Returns the excerpts, with matches in brackets.
 fn marked(page: &Value) -> Vec<String> {
     let part = |part: &Value| match (part["text"].as_str().unwrap(), part["match"] == true) {
         (text, true) => format!("[{text}]"),
@@ -122,7 +122,7 @@ async fn words_are_found_however_they_are_written() {
         assert_eq!(find(query).await, NOTHING, "{query}");
     }
 
-    // More words than the index is asked for.
+    // The phrase has more words than are looked up in the index.
     let long = "ho ".repeat(40);
     say_all(&node, "hall", [format!("{long}yes"), format!("{long}no")]).await;
     assert_eq!(find(&format!("\"{long}no\"")).await, [format!("[{long}no]")]);
@@ -145,7 +145,7 @@ async fn nobody_finds_what_they_may_not_read() {
     assert_eq!(found(&node, "bob", "tea").await, NOTHING);
     assert_eq!(found(&node, "bob", "tea&room=den").await, ["secret [tea]"]);
 
-    // Rights may end while the index is asked: what it suggests is checked again.
+    // Permissions may be revoked during a search, so the index's hits are checked again against the state.
     let shown_to_ann = || {
         let question = GetHits {
             suggested: (0..5).map(|room| (RoomId(room), Seq(1))).collect(),

@@ -1,4 +1,4 @@
-//! An error names the field and what was expected there. It repeats no value, which may be a secret.
+//! Tests that an error names the field and the expected type, but never repeats the value, which may be a secret.
 
 use serde_json::json;
 

@@ -1,4 +1,4 @@
-//! The registry: who is listed, and what ends a long poll.
+//! Tests the service registry: which instances are listed, and what ends a long poll.
 
 use futures::future::join;
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ fn names(service: &Value) -> Vec<&str> {
         .collect()
 }
 
-/// The path of a long poll for the next change.
+/// Returns the path of a long poll for the next change.
 async fn poll_path(node: &Node, wait_ms: u64) -> String {
     let seen = node.get(ORDERS).await.expect(200).json();
     format!(
@@ -31,7 +31,7 @@ async fn poll_path(node: &Node, wait_ms: u64) -> String {
     )
 }
 
-/// The answer to a long poll, during which this happens.
+/// Starts a long poll, runs `happens` while the poll waits, and returns the poll's response.
 async fn poll_during(node: &Node, headers: &[(&str, &str)], happens: impl Future<Output = ()>) -> Reply {
     let path = poll_path(node, 60_000).await;
     let meanwhile = async {

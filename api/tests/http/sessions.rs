@@ -1,4 +1,4 @@
-//! Signing in and out, what a token is good for, and both modes.
+//! Tests signing in and out, and what a token permits, in both open and enforced mode.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ fn accounts(enforced: bool, session_ttl_ms: u64) -> ApiConfig {
             session_ttl_ms,
             ..Accounts::default()
         },
-        // A stream asks again when it says where it is; here nothing but the end of a session makes it ask.
+        // A stream rechecks its session at each bookmark. With this interval, only the session's end triggers a check.
         limits: Limits {
             bookmark_interval: Duration::from_secs(3600),
             ..Limits::default()
@@ -39,7 +39,7 @@ fn bearer(token: &str) -> String {
     format!("Bearer {token}")
 }
 
-/// Ann and bob have a password, eve has none; the room `hall` is public and `den` is ann's.
+/// Returns a node where ann and bob have a password and eve has none. The room `hall` is public, and `den` is ann's.
 async fn node(enforced: bool) -> Node {
     let node = Node::with(accounts(enforced, 3_600_000));
     for body in [
@@ -75,13 +75,13 @@ async fn ask(node: &Node, token: &str, path: &str) -> Reply {
     node.ask("GET", path, &[("authorization", &bearer(token))]).await
 }
 
-/// The new session's token.
+/// Signs in and returns the new session's token.
 async fn sign_in(node: &Node, user: &str, password: &str) -> String {
     let reply = node.post(SESSIONS, json!({"user": user, "password": password})).await;
     reply.expect(201).json()["token"].as_str().unwrap().to_owned()
 }
 
-/// What a 401 says of a token that is no good.
+/// The `WWW-Authenticate` header of a 401 for an invalid token.
 const INVALID_TOKEN: &str = "Bearer error=\"invalid_token\"";
 
 #[tokio::test]
@@ -98,7 +98,7 @@ async fn a_password_becomes_a_token_that_says_who_asks() {
             session,
             json!({"token": token, "session": session["session"], "expires_at": "2026-01-01T01:00:00.123Z", "user": "ann"})
         );
-        // Another one each time.
+        // Each sign-in gets a new token.
         assert_ne!(sign_in(&node, "ann", PASSWORD).await, token);
 
         let sent = with_token(&node, token, "POST", "/v1/rooms/den/messages", json!({"text": "hi"})).await;
@@ -115,7 +115,7 @@ async fn a_password_becomes_a_token_that_says_who_asks() {
         let bob = sign_in(&node, "bob", "bob's").await;
         ask(&node, &bob, "/v1/rooms/den").await.problem(403, "not_a_member");
 
-        // What the log and the state hold of it is no token and no password.
+        // The commands in the log contain neither the token nor the password.
         let writes = node.replica.writes.lock().unwrap();
         let held = format!("{writes:?}");
         assert!(!held.contains(&token[4..]) && !held.contains(PASSWORD), "{held}");
@@ -152,7 +152,7 @@ async fn whatever_is_wrong_with_a_sign_in_is_answered_alike() {
     }
     assert!(details.iter().all(|detail| *detail == details[0]), "{details:?}");
 
-    // What is wrong in itself goes first.
+    // Malformed requests are refused before the credentials are checked.
     for body in [
         json!({}),
         json!({"user": "ann"}),
@@ -181,7 +181,7 @@ async fn whatever_is_wrong_with_a_sign_in_is_answered_alike() {
         .await
         .problem(415, "unsupported_media_type");
     node.ask("PUT", SESSIONS, &[]).await.problem(405, "method_not_allowed");
-    // A token that comes along is a good one, as everywhere.
+    // If a sign-in carries a token, the token must be valid, as on every route.
     for token in ["Bearer x".to_owned(), bearer(&format!("qst_{}", "0".repeat(64)))] {
         node.send("POST", SESSIONS, &[("authorization", &token)], good.clone())
             .await
@@ -193,7 +193,8 @@ async fn whatever_is_wrong_with_a_sign_in_is_answered_alike() {
         .expect(201);
 }
 
-/// The same request twice makes two sessions, whatever key it has: the token of the first is told once.
+/// A repeated sign-in creates a second session even with the same idempotency key, because a token is revealed only
+/// once.
 #[tokio::test]
 async fn a_sign_in_takes_no_key() {
     let node = node(true).await;
@@ -206,7 +207,7 @@ async fn a_sign_in_takes_no_key() {
         tokens.push(reply.json()["token"].as_str().unwrap().to_owned());
     }
     assert_ne!(tokens[0], tokens[1]);
-    // Nor does a sign-out: the second one ends the second session.
+    // A sign-out also ignores the key: the second request ends the second session.
     for token in &tokens {
         let headers = [("idempotency-key", "k"), ("authorization", &bearer(token))];
         node.ask("DELETE", CURRENT, &headers).await.expect(204);
@@ -241,7 +242,7 @@ async fn an_admin_signs_others_in_and_lets_them_set_a_password() {
     set(&eve).await.problem(401, "unauthenticated");
     set(&token).await.expect(204);
     set(&token).await.problem(401, "unauthenticated");
-    // Whoever had her token is out, and it is no session's.
+    // The reset ends eve's sessions, and the reset token is not a session token.
     ask(&node, &eve, "/v1/me").await.problem(401, "unauthenticated");
     ask(&node, &token, "/v1/me").await.problem(401, "unauthenticated");
     sign_in(&node, "eve", "eve's").await;
@@ -270,7 +271,7 @@ async fn where_sign_up_is_open_people_make_their_own_accounts() {
     );
     let kim = sign_in(&node, "kim", "kim's").await;
     node.post("/v1/users", body).await.problem(409, "already_exists");
-    // The answer that was lost comes again under the key, which is not root's.
+    // A retry with the same key gets the same response. The key does not collide with root's keys.
     let pat = json!({"user": "pat", "password": "pat's"}).to_string();
     let key = ("idempotency-key", "k");
     for replayed in ["", "true"] {
@@ -282,7 +283,7 @@ async fn where_sign_up_is_open_people_make_their_own_accounts() {
     node.post("/v1/users", json!({"user": "lee"}))
         .await
         .problem(400, "bad_request");
-    // Whoever has an account makes none for others, and nothing else is open.
+    // A signed-in user cannot create accounts for others, and other routes still need a token.
     let other = json!({"user": "lee", "password": "lee's"});
     with_token(&node, &kim, "POST", "/v1/users", other)
         .await
@@ -290,7 +291,7 @@ async fn where_sign_up_is_open_people_make_their_own_accounts() {
     node.get("/v1/users").await.problem(401, "unauthenticated");
 }
 
-/// They wait for each other, for as long as their requests have time.
+/// Concurrent sign-ins queue up until their request time-out, instead of being refused.
 #[tokio::test]
 async fn those_who_sign_in_together_are_all_let_in() {
     let node = node(true).await;
@@ -305,7 +306,7 @@ async fn those_who_sign_in_together_are_all_let_in() {
 #[tokio::test]
 async fn a_token_ends_with_its_session() {
     let node = node(false).await;
-    // By signing out.
+    // Signing out ends the session.
     let (one, other) = (
         sign_in(&node, "ann", PASSWORD).await,
         sign_in(&node, "ann", PASSWORD).await,
@@ -326,7 +327,7 @@ async fn a_token_ends_with_its_session() {
     ] {
         ask(&node, &one, path).await.problem(401, "unauthenticated");
     }
-    // By a new password, which its own session survives.
+    // A password change ends all sessions except the one that made it.
     let third = sign_in(&node, "ann", PASSWORD).await;
     let patch = json!({"password": "another"});
     with_token(&node, &third, "PATCH", "/v1/users/ann", patch)
@@ -337,20 +338,20 @@ async fn a_token_ends_with_its_session() {
     node.post(SESSIONS, json!({"user": "ann", "password": PASSWORD}))
         .await
         .problem(401, "unauthenticated");
-    // By its time.
+    // A session expires after its ttl.
     let fourth = sign_in(&node, "ann", "another").await;
     node.replica.advance(3_599_999);
     ask(&node, &fourth, "/v1/rooms").await.expect(200);
     node.replica.advance(1);
     ask(&node, &fourth, "/v1/rooms").await.problem(401, "unauthenticated");
-    // With its user; who takes his name is somebody else.
+    // Deleting the user ends the session, even if a new user takes the name.
     let fifth = sign_in(&node, "ann", "another").await;
     as_root(&node, "DELETE", "/v1/users/ann", Value::Null).await.expect(204);
     as_root(&node, "POST", "/v1/users", json!({"user": "ann"}))
         .await
         .expect(201);
     ask(&node, &fifth, "/v1/rooms").await.problem(401, "unauthenticated");
-    // Who has no session has none to end.
+    // A caller without a session gets 404 when signing out.
     node.ask("DELETE", CURRENT, &[("x-quorate-user", "bob")])
         .await
         .problem(404, "not_found");
@@ -359,7 +360,7 @@ async fn a_token_ends_with_its_session() {
         .problem(404, "not_found");
 }
 
-/// Routes that do not go through the log ask who the caller is themselves.
+/// Routes that do not go through the log must authenticate the caller themselves.
 #[tokio::test]
 async fn where_accounts_are_enforced_only_a_token_opens_a_route() {
     let node = node(true).await;
@@ -421,7 +422,7 @@ async fn where_accounts_are_enforced_only_a_token_opens_a_route() {
     }
     node.get("/v1/nowhere").await.problem(404, "not_found");
 
-    // A user is no administrator; root's token is.
+    // Administration is forbidden with a user's token and allowed with root's.
     with_token(&node, &ann, "POST", "/v1/cluster/transfer", Value::Null)
         .await
         .problem(403, "forbidden");
@@ -442,7 +443,8 @@ async fn where_accounts_are_enforced_only_a_token_opens_a_route() {
     .problem(401, "unauthenticated");
 }
 
-/// A hash is dear, so it is not made for somebody who is nobody: so many would fill the queue, and get 429.
+/// Hashing is expensive, so the caller is authenticated first. Otherwise these requests would fill the hashing queue
+/// and get 429.
 #[tokio::test]
 async fn no_password_is_hashed_for_a_stranger() {
     let node = node(true).await;
@@ -453,7 +455,8 @@ async fn no_password_is_hashed_for_a_stranger() {
     }
 }
 
-/// A session that began a moment ago at another node may be unknown here yet; the others are asked then.
+/// This node may not yet know a session that just began on another node, so it repeats the look-up as a linearizable
+/// read.
 #[tokio::test]
 async fn a_session_is_asked_about_elsewhere_before_it_is_refused() {
     let node = node(true).await;
@@ -474,7 +477,7 @@ async fn a_session_is_asked_about_elsewhere_before_it_is_refused() {
     assert_eq!(levels, [Present, Linearizable]);
 }
 
-/// The bytes of a stream until it ends.
+/// Reads the stream to its end and returns the text.
 async fn rest_of(mut body: Body) -> String {
     let mut text = String::new();
     while let Some(frame) = in_time(body.frame()).await {
@@ -501,7 +504,8 @@ async fn an_open_stream_ends_with_its_session_and_says_nothing() {
         streams.push(body);
         tokens.push(token);
     }
-    // Signed out, then another password: nothing but the end. What was sent before is delivered by the others.
+    // Signing out ends that session's stream without an event. The other streams survive a profile change, and end when
+    // their sessions expire.
     with_token(&node, &tokens[0], "DELETE", CURRENT, Value::Null)
         .await
         .expect(204);
@@ -533,7 +537,7 @@ async fn an_open_stream_ends_with_its_session_and_says_nothing() {
     }
 }
 
-/// Also when the reader is slow, and the feed is waiting for him.
+/// The stream ends with its session even while it is blocked on a slow reader.
 #[tokio::test]
 async fn a_stream_whose_reader_reads_nothing_ends_too() {
     let node = node(false).await;
@@ -560,7 +564,7 @@ async fn a_stream_whose_reader_reads_nothing_ends_too() {
     assert!(received.matches("event: message\n").count() < 20);
 }
 
-/// Somebody sees where he is signed in, and ends the session of a lost phone.
+/// A user lists their sessions and ends the session of a lost phone.
 #[tokio::test]
 async fn sessions_are_listed_and_ended_one_by_one() {
     let node = node(true).await;

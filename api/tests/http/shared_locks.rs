@@ -1,4 +1,4 @@
-//! Locks that are shared, broken and followed.
+//! Tests shared locks, breaking a lock by force, and a lock's stream.
 
 use serde_json::{Value, json};
 
@@ -11,7 +11,7 @@ async fn acquire(node: &Node, owner: &str, mode: &str, wait_ms: u64) -> Reply {
     node.send("PUT", DEPLOY, &[], body.to_string()).await
 }
 
-/// The token of a grant in this mode.
+/// Asserts that the lock was granted in this mode. Returns the token.
 #[track_caller]
 fn granted(reply: Reply, mode: &str) -> u64 {
     let held = reply.expect(200).json();

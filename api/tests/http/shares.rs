@@ -1,4 +1,4 @@
-//! One user gets only a share of a node's places, and of its memory for bodies that come slowly. A service may take all.
+//! Tests that one user gets only a share of a node's permits, and of its memory for slow bodies. A service may use all.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::caller::{Node, request};
 
 const MESSAGES: &str = "/v1/rooms/hall/messages";
 
-/// A node that enforces accounts, with the `Authorization` of ann, of bob and of a service.
+/// Returns a node that enforces accounts, and the `Authorization` values of ann, bob and a service.
 async fn node(change: impl FnOnce(&mut Limits)) -> (Node, [String; 3]) {
     let open = Node::furnished().await;
     open.post("/v1/users", json!({"user": "bot"})).await.expect(201);
@@ -34,7 +34,8 @@ async fn node(change: impl FnOnce(&mut Limits)) -> (Node, [String; 3]) {
     (Node::over(open.replica.clone(), config), tokens.try_into().unwrap())
 }
 
-/// Makes the request 20 times and leaves each open. The paused clock moves only when nothing else can.
+/// Sends the request 20 times, leaves each open, and returns how many were admitted. The paused clock advances only
+/// when all tasks are idle, so each request has been admitted or refused after the sleep.
 async fn admitted(
     node: &Node,
     held: &mut Vec<tokio::task::JoinHandle<()>>,
@@ -95,7 +96,7 @@ async fn small_bodies_that_stall_count_for_their_caller() {
         let body = Body::from_stream(begun.chain(stream::pending()));
         request("POST", "/v1/sessions", &[("content-type", "application/json")], body)
     };
-    // Each takes 120 KiB of the 512 that one address gets without a token.
+    // Each body takes 120 KiB of the 512 KiB that one address gets without a token.
     assert_eq!(admitted(&node, &mut Vec::new(), stalled).await, 4);
     let long = json!({"text": "x".repeat(60_000)}).to_string();
     node.send("POST", MESSAGES, &[("authorization", &ann)], long)
@@ -113,7 +114,7 @@ async fn small_bodies_that_wait_for_a_lock_count_for_their_caller() {
         .expect(200);
     let wait = || request("PUT", "/v1/locks/l", &headers, body.clone());
     assert_eq!(admitted(&node, &mut Vec::new(), wait).await, 4);
-    // A service gets what is left of the whole budget. Its large part would end after 8.
+    // A service may use the rest of the whole budget. The part for large requests alone would admit only 8.
     let headers = [("authorization", service.as_str()), headers[1]];
     let wait = || request("PUT", "/v1/locks/l", &headers, body.clone());
     assert_eq!(admitted(&node, &mut Vec::new(), wait).await, 9);
@@ -121,7 +122,8 @@ async fn small_bodies_that_wait_for_a_lock_count_for_their_caller() {
 
 #[tokio::test(start_paused = true)]
 async fn numbers_count_as_long_as_they_become() {
-    // A body of 15 kB is small. With `1e15` it becomes 57 kB, which count three times in the caller's 512 KiB.
+    // A body of 15 kB counts as small. With `1e15` it expands to 57 kB, which count three times against the caller's
+    // 512 KiB.
     for (number, expected) in [("1000", 20), ("1e15", 3)] {
         let mut config = ApiConfig::default();
         config.limits.bodies_bytes_max = 2 << 20;

@@ -1,4 +1,5 @@
-//! What comes over a socket and is no request, or half of one: it may end bare, and the node goes on.
+//! Tests malformed and incomplete requests on real sockets. The node may close the connection without a response, but
+//! it keeps serving.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -20,7 +21,7 @@ pub(crate) struct Served {
     pub(crate) task: JoinHandle<std::io::Result<()>>,
 }
 
-/// Short enough to wait for, long enough for a busy machine.
+/// A time-out that is short enough to wait for, and long enough for a busy machine.
 pub(crate) const SHORT: Duration = Duration::from_millis(150);
 
 impl Served {
@@ -60,7 +61,7 @@ impl Served {
         read_to_end(&mut socket).await
     }
 
-    /// A whole request on a connection of its own.
+    /// Sends a complete request on a new connection, and returns the raw response.
     pub(crate) async fn request(&self, method: &str, path: &str, body: &str) -> String {
         let head =
             format!("{method} {path} HTTP/1.1\r\nhost: q\r\ncontent-type: application/json\r\nconnection: close");
@@ -99,7 +100,7 @@ pub(crate) async fn read_to_end(socket: &mut TcpStream) -> String {
     String::from_utf8_lossy(&all).into_owned()
 }
 
-/// Reads until the text has come.
+/// Reads until `wanted` has arrived.
 async fn read_until(socket: &mut TcpStream, wanted: &str) -> String {
     let mut all = String::new();
     let mut piece = vec![0; 4096];
@@ -244,7 +245,7 @@ async fn beyond_the_bound_connections_are_turned_away() {
     let refused = node.exchange(b"").await;
     assert!(refused.starts_with("HTTP/1.1 503 "), "{refused}");
     drop(first);
-    // The place is free once the node has seen the end of the first.
+    // The slot is free once the node has noticed that the first connection is closed.
     while !node.request("GET", "/livez", "").await.starts_with("HTTP/1.1 200 ") {
         tokio::task::yield_now().await;
     }
@@ -266,11 +267,11 @@ async fn a_peer_that_takes_nothing_is_cut() {
     assert!(sent.starts_with("HTTP/1.1 201 "), "{sent}");
     let mut socket = node.connect().await;
     let page = b"GET /v1/rooms/hall/messages?limit=500 HTTP/1.1\r\nhost: q\r\n\r\n";
-    // More than the buffers of both ends hold.
+    // Request more data than the socket buffers of both ends can hold.
     for _ in 0..8 {
         socket.write_all(page).await.unwrap();
     }
-    // One connection is the one that asks.
+    // The one remaining connection is the one that fetches the metrics.
     node.until_metric("quorate_http_connections 1\n").await;
     assert!(read_to_end(&mut socket).await.len() < 8 * 60 * 65_000);
 }

@@ -1,4 +1,4 @@
-//! The room stream: each message once, whatever was cut where; bookmarks; and every way it ends.
+//! Tests the room stream: exactly-once delivery across reconnects, bookmarks, and every way in which it can end.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub(crate) struct Event {
 }
 
 pub(crate) struct Stream {
-    /// Where the document lists its events.
+    /// The name of the OpenAPI schema that lists this stream's events.
     events: &'static str,
     position: String,
     body: Body,
@@ -41,7 +41,7 @@ impl Stream {
         Self::open_at("local", node, path, headers).await
     }
 
-    /// Where the answer must be of this level.
+    /// Opens the stream and asserts that the response has this read level.
     async fn open_at(level: &str, node: &Node, path: &str, headers: &[(&str, &str)]) -> Self {
         let response = node
             .router
@@ -71,12 +71,12 @@ impl Stream {
         Self::open(node, STREAM, &[("last-event-id", id)]).await
     }
 
-    /// None at the end of the stream.
+    /// Returns the next event, or `None` at the end of the stream.
     pub(crate) async fn next(&mut self) -> Option<Event> {
         in_time(self.next_untimed()).await
     }
 
-    /// The next event or comment, as it is written.
+    /// Returns the raw text of the next event or comment.
     pub(crate) async fn frame(&mut self) -> Option<String> {
         while !self.received.contains("\n\n") {
             let piece = self.body.frame().await?.unwrap().into_data().unwrap();
@@ -109,16 +109,16 @@ impl Stream {
     }
 
     pub(crate) async fn expect(&mut self, event: &str) -> Event {
-        let next = self.next().await.expect("the stream goes on");
+        let next = self.next().await.expect("the stream is still open");
         assert_eq!(next.event, event, "{next:?}");
         next
     }
 
-    /// The next `count` events that are no bookmarks.
+    /// Returns the next `count` events, skipping bookmarks.
     pub(crate) async fn take(&mut self, count: usize) -> Vec<Event> {
         let mut events = Vec::new();
         while events.len() < count {
-            let event = self.next().await.expect("the stream goes on");
+            let event = self.next().await.expect("the stream is still open");
             if event.event != "bookmark" {
                 events.push(event);
             }
@@ -159,7 +159,7 @@ async fn from_now_on() {
     node.say("den", &["elsewhere"]).await;
     node.say("hall", &["line\nbreak"]).await;
     let message = stream.expect("message").await;
-    // Byte for byte what GET gives.
+    // The event's data is the same as the message that `GET` returns.
     assert_eq!(message.data, node.get("/v1/rooms/hall/messages/2").await.json());
     assert_eq!(message.data["text"], "line\nbreak");
 
@@ -195,7 +195,7 @@ async fn after_a_seq_and_on() {
     for seq in 3..=100 {
         assert_eq!(stream.expect("message").await.data["seq"], seq);
     }
-    // Only now is everything delivered that a bookmark would promise.
+    // The first bookmark follows the backlog, because it promises that everything before it was delivered.
     let bookmark = stream.expect("bookmark").await;
     assert_eq!(bookmark.id, stream.position);
     node.say("hall", &["live"]).await;
@@ -238,7 +238,7 @@ async fn cut_at_every_event_and_resumed() {
         assert_eq!(resumed.expect("bookmark").await.id, cut.id);
         let rest = resumed.take(whole.len() - n - 1).await;
         assert_eq!(rest, whole[n + 1..], "cut behind {cut:?}");
-        // And nothing of it again, but what comes next, with what came behind the earlier cuts.
+        // No event is repeated. Only the new messages follow: one from each earlier iteration, and this one.
         node.say("hall", &["next"]).await;
         for (seq, event) in (9..).zip(resumed.take(n + 1).await) {
             assert_eq!((&event.data["text"], &event.data["seq"]), (&json!("next"), &json!(seq)));
@@ -252,8 +252,8 @@ pub(crate) async fn edit(node: &Node, seq: u64, text: &str) -> Value {
     node.send("PATCH", &path, &[], body).await.expect(200).json()
 }
 
-/// An edit comes with the message's text, as it is when the event is delivered: what was taken away since is not
-/// told again.
+/// An edit event has the message's text at the time of delivery, so a text that was replaced or redacted since is not
+/// revealed.
 #[tokio::test]
 async fn edits_and_redactions() {
     let node = Node::furnished().await;
@@ -274,12 +274,12 @@ async fn edits_and_redactions() {
         event.data,
         json!({"room": "hall", "seq": 2, "rev": redacted["rev"], "redacted_at": redacted["redacted_at"]})
     );
-    // The same text again tells nothing.
+    // Setting the same text again emits no event.
     edit(&node, 1, "line\nbreak").await;
     node.say("hall", &["three"]).await;
     stream.expect("message").await;
 
-    // Who comes later is told of each, with what the message says by then.
+    // A reader that resumes later gets every event, each with the message's current text.
     edit(&node, 1, "later").await;
     let late = Stream::resume(&node, &start).await.take(4).await;
     let told: Vec<_> = late
@@ -308,14 +308,13 @@ async fn edits_and_redactions() {
     );
 }
 
-/// The position of a change of one event.
+/// Returns the event id for a revision that has a single event.
 fn event_id(position: &str, rev: &Value) -> String {
     let (store, _) = position.rsplit_once('.').unwrap();
     format!("{store}.{rev}")
 }
 
-/// What is committed while a stream's query is on its way back is not in its answer, and must
-/// still wake the stream.
+/// A commit that happens after a stream has read the state, but before that read returns, must still wake the stream.
 #[tokio::test]
 async fn no_wake_up_is_lost() {
     let node = Node::furnished_with(limits(|limits| limits.bookmark_interval = Duration::from_secs(3600))).await;
@@ -361,7 +360,7 @@ async fn the_last_event_id_wins_and_is_checked() {
     node.ask("GET", STREAM, &headers).await.problem(503, "not_ready");
 }
 
-/// A browser gives up for good after one 503. What it has seen, it is not shown again, and nothing is left out.
+/// A browser stops reconnecting after one 503, so resuming must work without a leader. No event is repeated or skipped.
 #[tokio::test]
 async fn who_says_where_he_is_needs_no_leader() {
     for by_id in [true, false] {
@@ -376,7 +375,7 @@ async fn who_says_where_he_is_needs_no_leader() {
         node.replica.fail_next(ReplicaError::NoLeader);
         let mut stream = Stream::open_at("local", &node, path, &headers).await;
         assert_eq!(stream.take(1).await[0].data["seq"], 3);
-        // It goes on by itself with what is committed later.
+        // The stream continues with later commits.
         node.say("hall", &["4"]).await;
         assert_eq!(stream.take(1).await[0].data["seq"], 4);
     }
@@ -391,12 +390,12 @@ async fn without_a_leader_nobody_goes_back_or_comes_in() {
     let ahead = [("last-event-id", ahead.as_str()), ("request-timeout-ms", "1")];
     let here = [("last-event-id", position.as_str()), ("x-quorate-user", "bob")];
     for (path, headers) in [
-        // It does not say where it begins.
+        // The request has no starting point.
         (STREAM, &[][..]),
-        // This node has not got that far.
+        // The starting point is ahead of this node.
         ("/v1/rooms/hall/stream?after=3", &[]),
         (STREAM, &ahead),
-        // No member, as far as this node knows.
+        // The caller is not a member according to this node's state.
         ("/v1/rooms/den/stream", &here),
         ("/v1/rooms/den/stream?after=0", &here[1..]),
     ] {
@@ -425,7 +424,7 @@ async fn a_slow_reader_is_told_and_can_resume() {
     stream.expect("bookmark").await;
     let large = "x".repeat(40_000);
     node.say("hall", &[large.as_str(); 12]).await;
-    // Nothing was read meanwhile, and the node gives the stream up by itself.
+    // The test reads nothing meanwhile, so the node closes the stream.
     until(&node, "quorate_http_slow_consumers_total 1").await;
     until(&node, "quorate_http_streams 0").await;
     let mut seen = 0;

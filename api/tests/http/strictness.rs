@@ -1,4 +1,4 @@
-//! What the contract says of all requests holds for each of them.
+//! Tests rules that the API documents for all requests.
 
 use serde_json::json;
 

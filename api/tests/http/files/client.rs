@@ -1,4 +1,4 @@
-//! The Rust client, over sockets.
+//! Tests files through the Rust client, over real sockets.
 
 use quorate_api::ApiConfig;
 use quorate_api::replica::ReplicaError;

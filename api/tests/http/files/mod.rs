@@ -1,4 +1,4 @@
-//! Files. Who may read one, and when it goes, is tested with the rules.
+//! Tests the file routes. Read permissions and deletion of files are tested in the state machine.
 
 mod client;
 mod pictures;
@@ -14,7 +14,7 @@ use crate::caller::Node;
 const ANN: (&str, &str) = ("x-quorate-user", "ann");
 const BOB: (&str, &str) = ("x-quorate-user", "bob");
 
-/// By ann: the file's path, and the file.
+/// Uploads a file as ann. Returns the file's path and its JSON.
 async fn upload(node: &Node, bytes: impl Into<Body>) -> (String, Value) {
     let reply = node.send("POST", "/v1/files", &[ANN], bytes).await.expect(201);
     (reply.header("location").to_owned(), reply.json())

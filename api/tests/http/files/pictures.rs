@@ -1,4 +1,4 @@
-//! Smaller pictures.
+//! Tests resizing pictures.
 
 use std::io::Cursor;
 
@@ -8,7 +8,7 @@ use serde_json::json;
 use super::upload;
 use crate::caller::Node;
 
-/// 80 by 40: white on the left, black on the right.
+/// Returns a picture of 80 by 40 pixels, white on the left and black on the right.
 fn picture(format: ImageFormat) -> Vec<u8> {
     let pixels = RgbImage::from_fn(80, 40, |x, _| Rgb([if x < 40 { 255 } else { 0 }; 3]));
     let mut out = Cursor::new(Vec::new());
@@ -76,7 +76,7 @@ async fn huge_and_damaged_pictures_are_only_served_as_they_are() {
     }
 }
 
-/// The head of a JPEG of 6,000 by 8,000 pixels with three full components, up to its first scan.
+/// Returns the start of a JPEG of 6,000 by 8,000 pixels with three full-resolution components, up to its first scan.
 fn large_jpeg(frame_marker: u8, scan: &[u8]) -> Vec<u8> {
     let mut jpeg = picture(ImageFormat::Jpeg);
     let find = |jpeg: &[u8], marker| jpeg.windows(2).position(|pair| pair == [0xff, marker]).unwrap();
@@ -87,7 +87,7 @@ fn large_jpeg(frame_marker: u8, scan: &[u8]) -> Vec<u8> {
     [&jpeg, scan, &[0; 64]].concat()
 }
 
-/// A lossless WebP without alpha and of one colour, whose blocks all use the group of prefix codes with this number.
+/// Returns a single-colour lossless WebP without alpha. All its blocks use the prefix code group number `group`.
 fn lossless_webp(side: u32, group: u32) -> Vec<u8> {
     let only = |symbol| [(1, 1), (0, 1), (1, 1), (symbol, 8)];
     let mut fields = vec![(0x2f, 8), (side - 1, 14), (side - 1, 14), (0, 4)];
@@ -104,7 +104,7 @@ fn lossless_webp(side: u32, group: u32) -> Vec<u8> {
     [b"RIFF", &length(12)[..], b"WEBPVP8L", &length(0), &stream].concat()
 }
 
-/// The pixels of each fit the bound. With what its decoder needs besides, they do not.
+/// Each picture's pixels fit the memory limit, but not together with the decoder's working memory.
 #[tokio::test]
 async fn a_picture_is_refused_for_the_memory_of_its_decoder() {
     let node = Node::furnished().await;

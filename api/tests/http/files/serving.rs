@@ -1,4 +1,4 @@
-//! Types, ranges, names and links.
+//! Tests downloads: media types, ranges, file names and signed links.
 
 use aws_lc_rs::hmac;
 use base64::Engine;

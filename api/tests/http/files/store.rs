@@ -1,4 +1,4 @@
-//! The bytes of files in memory.
+//! A file store that keeps the contents in memory.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,9 +16,9 @@ use sha2::{Digest as _, Sha256};
 #[derive(Default)]
 pub(crate) struct MemoryFiles {
     pub(super) contents: Mutex<BTreeMap<Digest, Bytes>>,
-    /// The next upload ends with it, after its first piece.
+    /// The error with which the next upload fails after its first piece.
     pub(super) put_fault: Mutex<Option<ReplicaError>>,
-    /// The next download breaks off after so many pieces.
+    /// The number of pieces after which the next download fails.
     pub(super) get_fault: Mutex<Option<usize>>,
     pub(super) asked: Mutex<Vec<Range<u64>>>,
 }

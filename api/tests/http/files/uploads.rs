@@ -1,4 +1,4 @@
-//! What an upload is refused for, and when.
+//! Tests why and when an upload is refused.
 
 use std::io;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The index follows the state, says when it lacks something, and mends itself.
+//! Tests that the search index follows the state, reports when it is incomplete, and repairs itself.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,7 +20,7 @@ const ANY: u64 = u64::MAX;
 #[tokio::test]
 async fn what_is_gone_is_not_found_even_before_the_index_knows() {
     let node = Node::furnished().await;
-    // Only searches make it catch up.
+    // The index catches up only when a search runs.
     let index = node.replica.index(ANY, |options| options.behind_max = Duration::MAX);
     node.say("hall", &["tea forgotten", "tea edited", "tea redacted", "tea kept"])
         .await;
@@ -53,7 +53,7 @@ async fn while_it_is_built_it_says_so_and_misses_no_change() {
     let half = ask(&node, "root", "tea").await;
     assert_eq!((marked(&half).len(), &half["complete"]), (5, &json!(false)));
 
-    // On both sides of where it stands, and more than one step takes.
+    // Change messages before and after the point that indexing has reached, and more of them than fit in one step.
     for room in ["hall", "den"] {
         change(
             &node,
@@ -126,7 +126,7 @@ async fn it_stays_exact_through_many_commits_and_merges() {
             assert_eq!((status.messages, status.failures), (said.len() as u64, 0));
         }
     }
-    // Six files to a segment, of which there were over a hundred.
+    // Over a hundred segments of six files each were written, so fewer than 100 files means that they were merged.
     until(async || fs::read_dir(index.dir()).unwrap().count() < 100).await;
 }
 
@@ -137,7 +137,7 @@ async fn redacted_words_leave_the_disk_though_nobody_searches() {
     let index = node.replica.index(ANY, |options| {
         (options.behind_max, options.scrub_every) = Default::default()
     });
-    // The dictionary has a word backwards, with a byte of its own after each that is not common in English.
+    // The index's dictionary stores a word backwards, with an extra byte after each byte that is uncommon in English.
     let word: Vec<u8> = "арол".bytes().rev().collect();
     let is_on_disk = || {
         let mut files = fs::read_dir(index.dir()).into_iter().flatten().flatten();
@@ -197,7 +197,7 @@ async fn too_many_searches_of_one_caller_are_refused() {
     let node = Node::furnished().await;
     assert_eq!(found(&node, "root", "tea").await, NOTHING);
     let search = node.replica.search().unwrap();
-    // They all wait for a change that does not come.
+    // These searches all wait for a revision that is never written.
     let mut position = node.replica.status().position;
     position.revision.0 += 1;
     let request = Request {

@@ -1,4 +1,4 @@
-//! Where a case is tried: the node with its fault, and what holds of every refusal.
+//! Runs a case: sets up a node with the case's fault, and makes the checks that apply to every refusal.
 
 use std::time::Duration;
 
@@ -10,8 +10,8 @@ use super::world::World;
 use super::{check, unchanged};
 use crate::caller::{Node, Reply};
 
-/// A node for each kind of fault that is the node's, all over one replica: whatever any of them has changed,
-/// the others would show.
+/// One node for each configuration that a fault needs. They share one replica, so a change made through any of them is
+/// detected.
 pub(super) struct Bench<'a> {
     world: &'a World,
     open: Node,
@@ -46,7 +46,7 @@ impl<'a> Bench<'a> {
         }
     }
 
-    /// It is refused as the case says, and changes nothing.
+    /// Asserts that the request is refused as the case expects, and changes nothing.
     pub(super) async fn refuses(&self, case: &Case) {
         let before = self.open.replica.state();
         let (node, reply) = self.ask(case).await;
@@ -54,7 +54,8 @@ impl<'a> Bench<'a> {
         check(case, &node, &reply);
     }
 
-    /// The answer, and the node that gave it. What was refused before the log was asked never came to it.
+    /// Sends the request and returns the node and its response. Asserts that an early refusal, such as a 400, sends no
+    /// write or admin call to the replica.
     async fn ask(&self, case: &Case) -> (Node, Reply) {
         let node = self.node_for(case).await;
         let arrived = |node: &Node| {
@@ -65,7 +66,7 @@ impl<'a> Bench<'a> {
         let reply = node
             .call(case.ask.to_request(matches!(case.fault, Fault::SlowBody)))
             .await;
-        assert_eq!(node.replica.faults_left(), 0, "{case}: the fault was not met");
+        assert_eq!(node.replica.faults_left(), 0, "{case}: the injected error was not consumed");
         let early = [
             "bad_request",
             "method_not_allowed",
@@ -74,7 +75,7 @@ impl<'a> Bench<'a> {
             "rate_limited",
         ];
         if early.contains(&case.code) {
-            assert_eq!(arrived(&node), before, "{case}: it came to the replica");
+            assert_eq!(arrived(&node), before, "{case}: the request reached the replica");
         }
         (node, reply)
     }
@@ -84,7 +85,7 @@ impl<'a> Bench<'a> {
             replica: node.replica.clone(),
             router: node.router.clone(),
         };
-        // A fault is for this request, and not for what an earlier one may still have under way.
+        // Use a separate replica for an injected error, so that leftover work of an earlier request cannot consume it.
         let own = || self.world.node(ApiConfig::default());
         match case.fault.clone() {
             Fault::Nothing => shared(&self.open),
@@ -123,10 +124,10 @@ impl<'a> Bench<'a> {
         }
     }
 
-    /// A node at which the caller may ask no more for now.
+    /// Returns a node on which the caller has exhausted the rate limit.
     async fn used_up(&self, case: &Case) -> Node {
         if case.ask.is_sign_in() {
-            // Who signs in is nobody yet: tries are counted, whatever became of them.
+            // A sign-in has no authenticated caller. Its attempts are limited instead, whatever their result.
             let node = self.world.node(ApiConfig::default());
             for _ in 0..10 {
                 node.replica.fail_next(ReplicaError::NoLeader);

@@ -1,4 +1,4 @@
-//! One row of the table: a request, what is wrong with the node when it comes, and the refusal.
+//! One row of the table: a request, the node's fault at that time, and the expected refusal.
 
 use std::fmt;
 
@@ -17,11 +17,11 @@ pub(super) struct Case {
     pub(super) code: &'static str,
     pub(super) ask: Ask,
     pub(super) fault: Fault,
-    /// A word that the detail has in it, in small letters.
+    /// A lower-case word that the error's `detail` must contain.
     pub(super) says: String,
 }
 
-/// A request, before it is one.
+/// The parts of a request, in a form that is easy to modify.
 #[derive(Clone)]
 pub(super) struct Ask {
     pub(super) method: String,
@@ -31,17 +31,17 @@ pub(super) struct Ask {
     pub(super) body: Option<Vec<u8>>,
 }
 
-/// What is wrong with the node, and not with the request.
+/// A condition of the node, rather than of the request, that causes the refusal.
 #[derive(Clone)]
 pub(super) enum Fault {
     Nothing,
     /// Accounts are enforced.
     Enforced,
-    /// One of its bounds is reached: which one, and how.
+    /// A limit is reached. Holds the limit's name and a function that lowers it.
     Bound(&'static str, fn(&mut Limits)),
-    /// The caller has used up his rate.
+    /// The caller has exhausted the rate limit.
     Limited,
-    /// The rest of the body does not come.
+    /// The body never arrives.
     SlowBody,
     Read(ReplicaError),
     Write(ReplicaError),
@@ -75,7 +75,7 @@ impl Ask {
         self.target.split('?').next().unwrap()
     }
 
-    /// Of somebody who is nobody yet.
+    /// Returns whether this is a sign-in or a password reset, which need no authenticated caller.
     pub(super) fn is_sign_in(&self) -> bool {
         match self.method.as_str() {
             "POST" => self.path() == "/v1/sessions",
@@ -98,7 +98,7 @@ impl Ask {
         self.without(header).header(header, value)
     }
 
-    /// The same, asked by somebody of this name, who may be nobody.
+    /// Makes this user the caller. The user need not exist.
     pub(super) fn by(self, user: &str) -> Self {
         self.without("authorization").instead("x-quorate-user", user)
     }
@@ -111,7 +111,7 @@ impl Ask {
         Self { target, ..self }
     }
 
-    /// With one more pair in its query.
+    /// Appends a `name=value` pair to the query.
     pub(super) fn query(self, pair: &str) -> Self {
         let sign = if self.target.contains('?') { '&' } else { '?' };
         let target = format!("{}{sign}{pair}", self.target);
@@ -165,7 +165,7 @@ impl fmt::Display for Case {
     }
 }
 
-/// The lines of a text: `STATUS [CODE] CALLER[,HEADER:VALUE]… METHOD TARGET [BODY]`.
+/// Parses one case from each line: `STATUS [CODE] CALLER[,HEADER:VALUE]… METHOD TARGET [BODY]`.
 pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<Case> {
     let lines = text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
     let cases = lines.flat_map(|line| {
@@ -197,7 +197,7 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<C
         if !rest.is_empty() {
             ask = ask.body(filled(rest, world));
         }
-        // The routes of users are there twice.
+        // The user routes also exist under `/api`, so test both.
         let again = ask
             .target
             .strip_prefix("/v1/users")
@@ -212,7 +212,7 @@ pub(super) fn parse(text: &'static str, with_code: bool, world: &World) -> Vec<C
     cases.collect()
 }
 
-/// What would be too long to write, or is not known before.
+/// Expands the placeholders for values that are too long to write out, or are known only at run time.
 fn filled(text: &str, world: &World) -> String {
     let mut text = text
         .replace("TOKEN", &world.held.to_string())
@@ -234,6 +234,6 @@ fn filled(text: &str, world: &World) -> String {
         let (count, after) = after.split_at(digits);
         text = format!("{before}{}{after}", "x".repeat(count.parse().unwrap()));
     }
-    // It may have any letter.
+    // Replace this one last, because a token may contain the letters of other placeholders.
     text.replace("JWT", &identities::jwt("chief"))
 }

@@ -1,5 +1,5 @@
-//! Every operation of the document takes at most ten times its body and answer in memory. Each is asked of a state that is
-//! full of the JSON that is dearest to parse, and with such JSON in every field of its body.
+//! Tests that every documented operation uses at most ten times the size of its body and response in memory. The state
+//! is full of the JSON that is most expensive to parse, and each field of each body is tried with such JSON.
 
 use http_body_util::BodyExt;
 use quorate_api::ApiConfig;
@@ -14,16 +14,16 @@ use crate::caller::{Node, in_time};
 use crate::resident::{in_own_process, peak_of};
 
 const TIMES_MAX: usize = 10;
-/// For what does not grow with the request. One stored value as a tree takes twice as much.
+/// The allowance for memory that does not grow with the request. One stored value parsed into a tree takes twice this.
 const FIXED_BYTES: usize = 3 << 20;
-/// Hashing one password.
+/// The allowance for hashing one password.
 const HASH_BYTES: usize = 20 << 20;
-/// Cost is linear, so a thirteenth of the largest body shows it.
+/// The size of the test bodies, a thirteenth of the largest body. That is enough, because the cost is linear.
 const BODY_BYTES: usize = 300 << 10;
-/// Stands in a body where a filling goes.
+/// The placeholder in a body that is replaced by each test value.
 const HOLE: &str = "\"HOLE\"";
 
-/// Holes that are no field of the body itself.
+/// Bodies whose placeholder is nested, or is otherwise not covered by `with_holes`.
 const NESTED: [(&str, &str); 13] = [
     (
         "/v1/rooms/{room}/messages/batch",
@@ -66,7 +66,7 @@ fn tiny_objects(bytes: usize) -> String {
 fn fillings() -> Vec<String> {
     let keys: Vec<_> = (0..BODY_BYTES / 10).map(|n| format!(r#""{n}":{{}}"#)).collect();
     vec![
-        // Legal for messages and values.
+        // Small enough to be valid in messages and stored values.
         tiny_objects(65_000),
         tiny_objects(BODY_BYTES),
         format!("{{{}}}", keys.join(",")),
@@ -76,7 +76,7 @@ fn fillings() -> Vec<String> {
     ]
 }
 
-/// The world, with the longest legal JSON wherever some can be stored.
+/// Returns a copy of the world with the longest valid JSON in every place that can store JSON.
 async fn filled(world: &World) -> Node {
     let node = world.node(ApiConfig::default());
     let [long, medium, short] = [65_000, 16_000, 4000].map(|bytes| tiny_objects(bytes).parse::<Value>().unwrap());
@@ -117,7 +117,7 @@ async fn filled(world: &World) -> Node {
     node
 }
 
-/// Other requests of the route, which reach more of the stored JSON than its sound one.
+/// Returns another request for the route that handles more JSON than its standard valid request, if there is one.
 fn longer(route: &Route) -> Option<Ask> {
     let sound = route.sound.clone();
     match (route.method.as_str(), route.pattern) {
@@ -135,7 +135,7 @@ fn longer(route: &Route) -> Option<Ask> {
     }
 }
 
-/// The sound body with a hole in each field in turn.
+/// Returns one copy of the valid body for each field, with that field set to the placeholder.
 fn with_holes(route: &Route) -> Vec<String> {
     let (Some(schema), Some(sound)) = (route.body, &route.sound.body) else {
         return Vec::new();
@@ -151,7 +151,7 @@ fn with_holes(route: &Route) -> Vec<String> {
     names.into_iter().map(with_hole).collect()
 }
 
-/// Says what is wrong if the request takes too much.
+/// Sends the request. Returns a description of the failure if it uses too much memory.
 async fn excess(node: &Node, ask: &Ask) -> Option<String> {
     let ((status, answer_bytes), taken) = peak_of(in_time(async {
         let response = node.router.clone().oneshot(ask.to_request(false)).await.unwrap();
@@ -159,7 +159,7 @@ async fn excess(node: &Node, ask: &Ask) -> Option<String> {
         let mut bytes = 0;
         while let Some(frame) = body.frame().await {
             bytes += frame.unwrap().into_data().map_or(0, |data| data.len());
-            // A stream has no end. It has written its first events by now, and hands them on in pieces.
+            // A stream never ends. By now it has encoded its first events, although only one piece has arrived.
             if ask.path().ends_with("/stream") {
                 return (status, bytes.max(BODY_BYTES / 2));
             }
@@ -202,7 +202,7 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
     let (filled, fillings, mut routes) = (filled(world).await, fillings(), routes(world).await);
     let mut found = Vec::new();
 
-    // The table leaves this route out.
+    // `routes` omits this route.
     let hook = done(
         &filled,
         "ann",
@@ -220,7 +220,7 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
     };
     found.extend(excesses(&filled, "/in/{token}", &post, Vec::new(), &fillings).await);
 
-    // The search index has threads of its own, so it comes last.
+    // Measure search last, because the index's background threads also allocate memory.
     routes.sort_by_key(|route| route.pattern == "/v1/search");
     for route in routes {
         let node = Node::over(filled.replica.twin(), ApiConfig::default());
@@ -229,7 +229,7 @@ async fn every_operation_takes_a_small_multiple_of_its_size() {
             revision: 3,
             nodes: Vec::new(),
         });
-        // The first request builds the document or the index, once for the life of a node.
+        // Warm up: the first request builds the OpenAPI document or the search index, once for each node.
         if route.is_probe() {
             excess(&node, &route.sound).await;
         }

@@ -1,5 +1,5 @@
-//! What any route refuses, put into its sound request: made from what the document says of the route, so that
-//! a new parameter, header or field is asked about without anybody thinking of it.
+//! Generates the refusals that all routes share, by putting one error into each route's valid request. The cases are
+//! derived from the OpenAPI document, so a new parameter, header or field is tested automatically.
 
 use quorate_api::replica::{AdminError, RaftState, ReplicaError};
 use serde_json::{Map, Value, json};
@@ -9,7 +9,7 @@ use super::case::{Ask, Case, Fault};
 use super::route::Route;
 use super::world::{USED, World};
 
-/// Of a position that belongs to another epoch.
+/// A position from another epoch.
 const EXPIRED: &str = "77.1.1";
 
 pub(super) fn cases(route: &Route, world: &World) -> Vec<Case> {
@@ -86,7 +86,7 @@ fn query(route: &Route) -> Vec<Case> {
             "issuer" | "subject" | "reason" => &[""],
             "prefix" => &["%ff"],
             "wait_ms" => &["x", "-1", "60001", ""],
-            // They may be there twice.
+            // `presence`, `name` and `id` may be repeated.
             "presence" => {
                 cases.push(bad(sound.clone().query("presence=ann&presence=a%20b")));
                 continue;
@@ -102,7 +102,7 @@ fn query(route: &Route) -> Vec<Case> {
             }
             other => panic!("the table has no bad value of {other}"),
         };
-        // Where the sound request has it, it is there instead.
+        // If the valid request already has this parameter, drop its query so that the bad value replaces it.
         let bare = match sound.target.contains(&format!("{name}=")) {
             true => sound.clone().to(sound.path().to_owned()),
             false => sound.clone(),
@@ -144,7 +144,7 @@ fn path(route: &Route) -> Vec<Case> {
     cases
 }
 
-/// Whether the route has a use for the header or not: one that does not parse is never ignored.
+/// Returns cases with malformed headers. These are refused even if the route does not use the header.
 fn headers(route: &Route, world: &World) -> Vec<Case> {
     let long = "k".repeat(129);
     let mut all: Vec<(&str, Vec<&str>)> = Vec::new();
@@ -164,11 +164,11 @@ fn headers(route: &Route, world: &World) -> Vec<Case> {
     for (_, name) in route.parameters.iter().filter(|(place, _)| *place == "header") {
         match name.to_ascii_lowercase().as_str() {
             "last-event-id" => all.push(("last-event-id", vec!["x", "1", ""])),
-            // The node makes one of its own where it is no good.
+            // The node replaces an invalid request id.
             "x-request-id" => {}
-            // What does not parse asks for the whole file.
+            // A malformed range is ignored, and the whole file is served.
             "range" | "if-range" => {}
-            // Of a read it is a list, and what is no tag is like none.
+            // On a read this header is a list, and malformed tags are ignored.
             "if-none-match" if route.is_read() => {}
             other => assert!(
                 all.iter().any(|(name, _)| *name == other),
@@ -204,7 +204,7 @@ fn body(route: &Route) -> Vec<Case> {
     let whole = sound
         .body
         .clone()
-        .expect("the sound request of a route with a body has one");
+        .expect("the valid request has a body if its route takes one");
     let mut cases = Vec::new();
     for broken in ["{", "[]", "null", "\"x\"", "1", "{} {}", "{\"\":\"\\ud800\"}"] {
         cases.push(bad(sound.clone().body(broken)));
@@ -225,11 +225,11 @@ fn body(route: &Route) -> Vec<Case> {
     for name in schema["required"].as_array().into_iter().flatten() {
         let name = name.as_str().unwrap();
         let mut fields = fields.clone();
-        fields.remove(name).expect("the sound request has what is required");
+        fields.remove(name).expect("the valid request has all required fields");
         cases.push(bad(sound.clone().body(Value::Object(fields).to_string())).saying(name));
     }
     for name in schema["properties"].as_object().into_iter().flat_map(Map::keys) {
-        // Of a lock's data, and of a user's, every type is right.
+        // The fields `data` and `value` accept any JSON type.
         if name != "data" && name != "value" {
             cases.push(bad(with(name, json!([1]))));
         }
@@ -263,7 +263,7 @@ fn body(route: &Route) -> Vec<Case> {
 fn size(route: &Route) -> Vec<Case> {
     let sound = match route.sound.body {
         Some(_) => route.sound.clone(),
-        // Read even where it is of no use, because it counts for the key.
+        // A body is read even if the route ignores it, because it is part of the idempotency fingerprint.
         None => route.sound.clone().body("{}"),
     };
     let too_many = if route.pattern == "/v1/files" {
@@ -272,7 +272,7 @@ fn size(route: &Route) -> Vec<Case> {
         "4194305"
     };
     let large = sound.clone().header("content-length", too_many);
-    // Who waits to be asked for his body has sent nothing that would have to be read before the answer.
+    // A client that waits for `100 Continue` has sent no body, so the node need not drain one before it responds.
     let slow = Case::new(408, "bad_request", sound.clone().header("expect", "100-continue"));
     let slow = slow.with(Fault::SlowBody);
     vec![Case::new(413, "too_large", large), slow]
@@ -284,7 +284,7 @@ fn caller(route: &Route, world: &World) -> Vec<Case> {
     let ended = format!("Bearer {}", world.ended);
     let tokens = ["Bearer x", "Bearer", "Basic cm9vdDp4", &unknown, &ended];
     let mut cases: Vec<Case> = tokens.map(|token| nobody(route.sound.clone().with_token(token))).into();
-    // Nobody has to be somebody to sign in.
+    // A sign-in needs no authenticated caller.
     if !route.is_sign_in() {
         cases.extend(["nobody", "root"].map(|user| nobody(route.sound.clone().by(user))));
         let bare = route.sound.clone().without("authorization");
@@ -295,7 +295,7 @@ fn caller(route: &Route, world: &World) -> Vec<Case> {
 }
 
 fn node(route: &Route) -> Vec<Case> {
-    // Root is not limited, and a session is ann's.
+    // Root has no rate limit, so call as ann. A request with a token already uses ann's session.
     let limited = match route.sound.headers.iter().any(|(name, _)| name == "authorization") {
         true => route.sound.clone(),
         false => route.sound.clone().by("ann"),
@@ -305,7 +305,7 @@ fn node(route: &Route) -> Vec<Case> {
         let case = Case::new(429, "overloaded", route.sound.clone());
         cases.push(case.with(Fault::Bound(bound, reach)));
     };
-    full("requests at work", |limits| {
+    full("concurrent requests", |limits| {
         (limits.reads_max, limits.writes_max, limits.admin_max) = (0, 0, 0);
         limits.uploads_max = 0;
     });
@@ -313,7 +313,7 @@ fn node(route: &Route) -> Vec<Case> {
         full("downloads", |limits| limits.downloads_max = 0);
     }
     if route.sound.body.is_some() && route.pattern != "/v1/files" {
-        full("bodies' bytes", |limits| limits.bodies_bytes_max = 1);
+        full("body bytes", |limits| limits.bodies_bytes_max = 1);
     }
     if route.pattern.ends_with("/stream") {
         full("open streams", |limits| limits.streams_max = 0);
@@ -326,7 +326,7 @@ fn node(route: &Route) -> Vec<Case> {
             .sound
             .clone()
             .body(r#"{"owner":"o","ttl_ms":1000,"wait_ms":1000}"#);
-        let none = Fault::Bound("those who wait", |limits| limits.waits_max = 0);
+        let none = Fault::Bound("waiting requests", |limits| limits.waits_max = 0);
         cases.push(Case::new(429, "overloaded", waits).with(none));
     }
     cases
@@ -339,7 +339,7 @@ fn conditions(route: &Route, world: &World) -> Vec<Case> {
         let guard = format!("{lock};token={token}");
         Case::new(412, "lock_lost", sound.clone().header("if-lock", &guard))
     };
-    // Another's token, a lock that is free, one whose time is over, and one that never was.
+    // A wrong token, a free lock, an expired lock, and a lock that never existed.
     cases.extend([
         lost("held", 1),
         lost("free", world.held),
@@ -348,7 +348,7 @@ fn conditions(route: &Route, world: &World) -> Vec<Case> {
     ]);
     let other = sound.clone().header("if-match", "\"999\"");
     cases.push(Case::new(412, "precondition_failed", other));
-    // What is created is not there; of that rows.txt has a row each.
+    // These routes create something new, so `If-None-Match: *` holds. rows.txt covers existing users and rooms.
     let creates = [
         "/v1/users",
         "/api/users",
@@ -373,7 +373,7 @@ fn conditions(route: &Route, world: &World) -> Vec<Case> {
     cases
 }
 
-/// The replica does not answer, or not as it should.
+/// Returns the cases in which the replica fails.
 fn replica(route: &Route) -> Vec<Case> {
     let mut cases = Vec::new();
     let unknown = || ReplicaError::CommitUnknown("the leader is gone".to_owned());
@@ -383,7 +383,7 @@ fn replica(route: &Route) -> Vec<Case> {
         (503, "shutting_down", ReplicaError::ShuttingDown),
         (429, "overloaded", ReplicaError::Overloaded("the queue".to_owned())),
     ];
-    // A read has no outcome that could be unknown, and needs no room on the disk.
+    // A read has no outcome that could be unknown, and needs no disk space.
     let of_reads = [(503, "not_ready", unknown())];
     let of_writes = [
         (504, "commit_unknown", unknown()),
@@ -404,7 +404,7 @@ fn replica(route: &Route) -> Vec<Case> {
         });
     }
     if ["/v1/cluster", "/v1/ws"].contains(&route.pattern) {
-        // What root asks is answered from what the node knows; who another is, the state says.
+        // Root's request needs no read of the state. Call as a user, who must be looked up there.
         cases.iter_mut().for_each(|case| case.ask = case.ask.clone().by("ann"));
     }
     if route.takes_positions() {

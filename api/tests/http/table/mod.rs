@@ -1,10 +1,11 @@
-//! The whole table of the contract's errors: every code at every route that may give it, and nothing that was
-//! refused has changed anything. One test a code; which cells there are, `/openapi.json` says, so that none is
-//! forgotten (`every_cell_of_the_document_is_in_the_table`).
+//! Tests the table of documented errors: every error code on every route that may return it. No refused request may
+//! change the state. There is one test for each code. `/openapi.json` defines the cells (route and code), and
+//! `every_cell_of_the_document_is_in_the_table` checks that none is missing.
 //!
-//! `sound.txt` has a request of each route in which nothing is wrong, `every_route` puts what any route
-//! refuses into it, `rows.txt` has what a route refuses for reasons of its own. `order` is about requests in
-//! which two things are wrong.
+//! - `sound.txt` has a valid request for each route.
+//! - `every_route` derives the refusals that all routes share from those requests.
+//! - `rows.txt` has the refusals that are specific to a route.
+//! - `order` tests requests with two errors.
 
 mod bench;
 mod case;
@@ -33,7 +34,7 @@ use world::{World, world};
 use crate::caller::{Node, Reply};
 use crate::contract;
 
-/// A test of each code: name, status, code, and whether the same request may succeed later.
+/// Defines one test for each error code. A row has the test's name, the status, the code, and whether it is retryable.
 macro_rules! codes {
     ($($test:ident: $status:literal $code:literal $retryable:literal,)*) => {
         const CODES: &[(u16, &str, bool)] = &[$(($status, $code, $retryable)),*];
@@ -75,17 +76,17 @@ codes! {
     disk_full: 507 "disk_full" true,
 }
 
-/// Behind any route's path, it leads to none.
+/// A suffix that turns any route's path into an unknown path.
 const NOWHERE: &str = "/nothing/at/all";
 
-/// Codes that no request can bring about here.
+/// Codes that no request in the table can cause, each with the reason.
 const ABSENT: [(&str, &str); 1] = [(
     "internal",
-    "a defect; `errors::a_panic_is_a_500_and_the_node_goes_on` makes one",
+    "only a bug causes it; see `errors::a_panic_is_a_500_and_the_node_goes_on`",
 )];
 
-/// Cells that the document has and that stay empty. It gives the same errors to all routes under a room, and
-/// the same to all with something in their path.
+/// Returns the reason why a documented cell has no case, or `None` if it must have one. The document lists the same
+/// errors for all routes under a room, and for all routes with a path parameter, so some of them cannot occur.
 fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
     if let Some((_, why)) = ABSENT.iter().find(|(absent, _)| *absent == code) {
         return Some(why);
@@ -97,7 +98,7 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
                     .iter()
                     .any(|end| pattern.ends_with(end)) =>
         {
-            Some("who may not read is not_a_member")
+            Some("a caller who may not read gets not_a_member")
         }
         (
             "PUT",
@@ -106,9 +107,9 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             | "/v1/rooms/{room}/settings"
             | "/v1/rooms/{room}/typing",
             "forbidden",
-        ) => Some("who is no member has nothing to say there: not_a_member"),
-        ("POST", "/v1/rooms/{room}/messages/{seq}/reports", "forbidden") => Some("who may read may report"),
-        ("POST", "/v1/rooms/{room}/redactions", "conflict") => Some("only while 20 are at work"),
+        ) => Some("a non-member gets not_a_member"),
+        ("POST", "/v1/rooms/{room}/messages/{seq}/reports", "forbidden") => Some("every reader may report"),
+        ("POST", "/v1/rooms/{room}/redactions", "conflict") => Some("only while 20 purges are running"),
         (
             "DELETE",
             "/v1/reports/{report}" | "/v1/rooms/{room}/bans/{user}" | "/v1/rooms/{room}/invitations/{user}",
@@ -119,42 +120,42 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
             "/v1/direct/{user}" | "/v1/rooms/{room}/messages/{seq}/reports" | "/v1/rooms/{room}/settings",
             "conflict",
         ) => Some("only below cluster version 4"),
-        (_, pattern, "forbidden") if pattern.ends_with("/reactions/{key}") => Some("who may not react is not_a_member"),
-        ("PUT", "/v1/rooms/{room}/members/{user}", "invalid") => Some("the user is in the path, where it is 404"),
-        ("PUT", "/v1/me/data/{name}", "not_found") => Some("what is not there is made"),
-        ("PUT", "/v1/locks/{lock}", "not_found") => Some("a lock that is not there is made"),
+        (_, pattern, "forbidden") if pattern.ends_with("/reactions/{key}") => Some("non-members get not_a_member"),
+        ("PUT", "/v1/rooms/{room}/members/{user}", "invalid") => Some("an unknown user in the path is a 404"),
+        ("PUT", "/v1/me/data/{name}", "not_found") => Some("a missing value is created"),
+        ("PUT", "/v1/locks/{lock}", "not_found") => Some("a missing lock is created"),
         ("DELETE", "/v1/sessions/{session}" | "/v1/me/data/{name}", "conflict") => Some("only below cluster version 4"),
         ("POST", "/v1/users/{user}/sessions" | "/v1/users/{user}/password-reset", "conflict") => {
             Some("only below cluster version 4")
         }
-        ("PUT", "/v1/me/devices/{device}/push", "not_found") => Some("a device that is not there is made"),
+        ("PUT", "/v1/me/devices/{device}/push", "not_found") => Some("a missing device is created"),
         (_, "/v1/push/key" | "/v1/me/notifications", "conflict")
         | ("DELETE", "/v1/me/devices/{device}/push", "conflict") => Some("only below cluster version 4"),
-        ("POST", "/v1/sessions", "already_exists") => Some("only if a hundred names like it are taken"),
+        ("POST", "/v1/sessions", "already_exists") => Some("only if a hundred similar names are taken"),
         ("DELETE", "/v1/users/{user}/identities", "conflict") => Some("only below cluster version 4"),
-        ("PUT", "/v1/users/{user}/password", "conflict") => Some("the same"),
-        ("PUT", "/v1/users/{user}/password", "not_found") => Some("who has no token is told nothing"),
+        ("PUT", "/v1/users/{user}/password", "conflict") => Some("only below cluster version 4"),
+        ("PUT", "/v1/users/{user}/password", "not_found") => Some("an unknown user gets 401"),
         ("GET", "/v1/search", "conflict") => Some("only below cluster version 4, and with search off"),
         ("GET", "/v1/overview" | "/v1/stream" | "/v1/sync" | "/v1/unread", "conflict") => {
             Some("only below cluster version 4")
         }
         ("PUT" | "DELETE", "/v1/locks/{lock}", "conflict") => Some("only below cluster version 4"),
-        ("GET", "/v1/locks/{lock}/stream", "not_found") => Some("a lock that is not there is shown as free"),
+        ("GET", "/v1/locks/{lock}/stream", "not_found") => Some("a missing lock is shown as free"),
         (_, pattern, "conflict") if is_named_freely(pattern) => Some("only below cluster version 4"),
         (_, pattern, "not_a_member" | "banned") if pattern.contains("/incoming") => {
-            Some("who is no owner is forbidden")
+            Some("a caller who is not an owner gets forbidden")
         }
-        (_, pattern, "conflict") if is_of_queues(pattern) => Some("only below cluster version 4, and at a bound"),
+        (_, pattern, "conflict") if is_of_queues(pattern) => Some("only below cluster version 4, or at a limit"),
         ("GET", "/v1/records/{collection}/{key}", "not_found") => None,
         ("GET" | "PUT", pattern, "not_found") if is_named_freely(pattern) => {
-            Some("what is not there is empty, or made")
+            Some("a missing entity is shown as empty, or created")
         }
-        ("GET", "/readyz", "shutting_down") => Some("only a server with sockets ends; `sockets` has it"),
+        ("GET", "/readyz", "shutting_down") => Some("only a real server shuts down; see `sockets`"),
         _ => None,
     }
 }
 
-/// Elections, services and collections need not be made first.
+/// Returns whether the route is about elections, services or collections, which need not be created first.
 fn is_named_freely(pattern: &str) -> bool {
     matches!(pattern.split('/').nth(2), Some("elections" | "services" | "records"))
 }
@@ -182,7 +183,7 @@ async fn every_cell(status: u16, code: &str) {
     }
 }
 
-/// Nothing is another, byte for byte. What is, is named: all of it would fill screens.
+/// Asserts that the two states are byte-identical. Prints only the changed keys, because a whole state is too long.
 fn unchanged(case: &Case, before: &MemoryView, after: &MemoryView) {
     if before == after {
         return;
@@ -195,10 +196,10 @@ fn unchanged(case: &Case, before: &MemoryView, after: &MemoryView) {
     };
     let (before, after) = (pairs(before), pairs(after));
     let changed = before.symmetric_difference(&after).map(|(key, _)| Key::decode(key));
-    panic!("{case}: it has changed {:?}", changed.collect::<Vec<_>>());
+    panic!("{case}: the request changed {:?}", changed.collect::<Vec<_>>());
 }
 
-/// The refusal is the one that was expected, in the contract's form, with every header that answers have.
+/// Asserts that the response is the expected refusal, in the documented form and with all standard headers.
 fn check(case: &Case, node: &Node, reply: &Reply) {
     let Case { status, code, says, .. } = case;
     let (status, code) = (*status, *code);
@@ -249,7 +250,7 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
         Some((_, "local")) => "local",
         Some(_) => "",
     };
-    // A token that is no good is named as the reason, but where a password may be it.
+    // The challenge names an invalid token as the reason, except in a sign-in, where the password may be the reason.
     let mut sent = case.ask.headers.iter();
     let has_token = sent.any(|(name, value)| name == "authorization" && value.starts_with("Bearer "));
     let challenge = match has_token && !case.ask.is_sign_in() {
@@ -279,7 +280,7 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
     assert_eq!(allow, status == 405, "{case}: Allow");
 }
 
-/// If it were refused anyway, a fault that is put into it would show nothing.
+/// The base requests must succeed. Otherwise a refusal after adding an error would prove nothing.
 #[tokio::test]
 async fn a_sound_request_is_not_refused() {
     let world = world().await;
@@ -290,21 +291,21 @@ async fn a_sound_request_is_not_refused() {
             revision: 3,
             nodes: Vec::new(),
         });
-        // The body is left alone: a stream has no end.
+        // Do not read the body, because a stream never ends.
         let request = route.sound.to_request(false);
         let response: http::Response<Body> = node.router.clone().oneshot(request).await.unwrap();
         assert_eq!(response.status(), route.status, "{} {}", route.method, route.pattern);
     }
 }
 
-/// With no body, which would else say it.
+/// A `HEAD` request gets the same status and content type as a `GET`, but no body.
 #[tokio::test]
 async fn a_head_is_refused_like_a_get() {
     let world = world().await;
     let node = world.node(ApiConfig::default());
     let before = node.replica.state();
     for mut case in cases(world).await {
-        // A HEAD has no ranges.
+        // `HEAD` ignores ranges, so skip the 416 cases.
         if case.ask.method != "GET" || case.status == 416 || !matches!(case.fault, Fault::Nothing) {
             continue;
         }
@@ -335,7 +336,7 @@ async fn every_cell_of_the_document_is_in_the_table() {
             let cell = format!("{} {}: {status} {code}", route.method, route.pattern);
             match (there, stays_empty(&route, code)) {
                 (true, None) | (false, Some(_)) => {}
-                (true, Some(why)) => panic!("{cell} is there, although {why}"),
+                (true, Some(why)) => panic!("{cell} has a case, but is listed as empty: {why}"),
                 (false, None) => missing.push(cell),
             }
         }

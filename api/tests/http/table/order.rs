@@ -1,4 +1,4 @@
-//! Where two things are wrong, the one that the contract checks first is told.
+//! Tests that a request with two errors gets the one that comes first in the documented order of checks.
 
 use super::NOWHERE;
 use super::bench::Bench;
@@ -7,7 +7,7 @@ use super::route::{Route, routes};
 use super::world::{USED, world};
 use crate::contract;
 
-/// The order of the checks. What is not in it has no place there.
+/// The documented order of the checks. Errors that are not listed have no defined order.
 const ORDER: [(u16, &str); 16] = [
     (404, "no route"),
     (405, "method_not_allowed"),
@@ -29,13 +29,13 @@ const ORDER: [(u16, &str); 16] = [
 
 fn place(status: u16, code: &str) -> Option<usize> {
     let found = ORDER.iter().position(|row| *row == (status, code))?;
-    // Those of one status have one place, but for the two that come twice.
+    // Adjacent rows with the same status share a rank. The two 404s and the two 422s are ranked separately.
     ORDER[..=found]
         .iter()
         .rposition(|row| row.0 != status || row.1 == "no route")
 }
 
-/// Something wrong that can be put into any request, whatever else is wrong with it.
+/// An error that can be added to any request, even to one that is already invalid.
 struct Flaw {
     status: u16,
     code: &'static str,
@@ -100,13 +100,13 @@ const FLAWS: [Flaw; 9] = [
 ];
 
 impl Flaw {
-    /// A route that does not give the error does not look at what it is about.
+    /// Returns whether this flaw applies to the route. A route that never returns the error ignores the flaw.
     fn is_of(&self, route: &Route) -> bool {
         ["no route", "method_not_allowed"].contains(&self.code) || route.gives(self.status, self.code)
     }
 }
 
-/// The one that is told of a request with both; none where they have the same place.
+/// Returns the error that a request with both errors gets, or `None` if their order is not defined.
 fn first<'a>(one: (u16, &'a str), other: (u16, &'a str)) -> Option<(u16, &'a str)> {
     let (a, b) = (place(one.0, one.1)?, place(other.0, other.1)?);
     match a.cmp(&b) {
@@ -147,7 +147,7 @@ async fn of_such_a_flaw_and_one_that_is_the_routes_own() {
         let (pattern, _) = contract::route_of(document, &row.ask.target).unwrap();
         let is_its = |route: &&Route| route.pattern == pattern && route.method == row.ask.method;
         let route = routes.iter().find(is_its).unwrap();
-        // What is about a whole transaction is checked before its operations are.
+        // The checks of a whole transaction run before those of its operations.
         let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
         for flaw in FLAWS.iter().filter(|flaw| flaw.is_of(route) && !is_early(flaw)) {
             if let Some(told) = first((flaw.status, flaw.code), (row.status, row.code)) {

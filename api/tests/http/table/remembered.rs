@@ -1,4 +1,5 @@
-//! A refusal under an idempotency key: what was decided is remembered, and nothing else; what was not is not.
+//! Tests refusals under an idempotency key. If the state machine decided the refusal, it stores the result and changes
+//! nothing else. Earlier refusals are not stored.
 
 use quorate_api::ApiConfig;
 use quorate_state_machine::keys::{Key, at};
@@ -14,15 +15,15 @@ use crate::contract;
 
 const KEY: &str = "refused";
 
-/// The state has gained the record of the key, and has changed in nothing else.
+/// Asserts that the only change to the state is the new idempotency record.
 fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
     let mut added = Vec::new();
     let old: std::collections::BTreeMap<&[u8], &[u8]> = before.iter().collect();
     for (key, value) in after.iter() {
         let (_, place) = Key::decode(key).unwrap();
         match (old.get(key), place) {
-            // How many records there are, and when the first expires, stands with the counters; the rest of
-            // that row is below.
+            // The system row holds the number of records and their earliest expiry, so it changes. Its other fields are
+            // compared below.
             (_, Key::System(_)) => {}
             (Some(old), place) => assert_eq!(*old, value, "{case}: {place:?} has changed"),
             (None, Key::Dedup(at::Dedup { key, .. })) => added.push(("record", key)),
@@ -34,7 +35,7 @@ fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
     assert_eq!(
         after.iter().count(),
         before.iter().count() + 2,
-        "{case}: something is gone"
+        "{case}: a row was deleted"
     );
     let standing = |state: &MemoryView| standing(state, SpaceId::MAIN).unwrap();
     assert_eq!(standing(after), standing(before), "{case}");
@@ -55,7 +56,7 @@ async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
             continue;
         }
         case.ask = case.ask.header("idempotency-key", KEY);
-        // What is wrong in itself and who is nobody is told before the key is looked up.
+        // Malformed and unauthenticated requests are refused before the key is looked up.
         if !route.takes_keys() || matches!(case.status, 400 | 401 | 413) {
             others += 1;
             for _ in 0..2 {
@@ -74,7 +75,7 @@ async fn a_refusal_is_remembered_under_its_key_if_it_was_decided() {
         let mut again = node.call(case.ask.to_request(false)).await;
         unchanged(&case, &once, &node.replica.state());
         let replayed = again.headers.remove("idempotency-replayed");
-        assert_eq!(replayed.expect("it was decided before"), "true", "{case}");
+        assert_eq!(replayed.expect("the second response is a replay"), "true", "{case}");
         assert_eq!(again.body, reply.body, "{case}");
         check(&case, &node, &again);
     }

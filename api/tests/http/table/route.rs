@@ -1,4 +1,4 @@
-//! A route as the document describes it, with a request in which nothing is wrong.
+//! A route as the OpenAPI document describes it, together with a valid request.
 
 use std::collections::BTreeSet;
 
@@ -13,16 +13,16 @@ pub(super) struct Route {
     pub(super) method: String,
     /// For example `/v1/rooms/{room}`.
     pub(super) pattern: &'static str,
-    /// How the sound request is answered.
+    /// The status of the response to the valid request.
     pub(super) status: u16,
     pub(super) sound: Ask,
-    /// The errors that it may give, by status and code.
+    /// The documented errors, as status and code.
     pub(super) errors: BTreeSet<(u16, &'static str)>,
-    /// Its parameters, by place and name.
+    /// The parameters, as location (`path`, `query` or `header`) and name.
     pub(super) parameters: Vec<(&'static str, &'static str)>,
-    /// Of its body, where it takes one: the schema.
+    /// The schema of the JSON body, or `None` if the route takes no JSON body.
     pub(super) body: Option<&'static Value>,
-    /// It may come without one.
+    /// Whether the body may be omitted.
     pub(super) body_optional: bool,
 }
 
@@ -30,7 +30,7 @@ pub(super) async fn routes(world: &World) -> Vec<Route> {
     let document = contract::document().await;
     let sound = parse(include_str!("sound.txt"), false, world);
     let mut operations = operations(document);
-    // It has no caller and takes any body, so little of the table holds for it. `incoming` has its tests.
+    // Incoming hooks have no caller and accept any body, so most of the table does not apply. `incoming` tests them.
     operations.retain(|(_, pattern, _)| *pattern != "/in/{token}");
     let routes = operations.into_iter().map(|(method, pattern, operation)| {
         let of_this = |case: &&super::case::Case| {
@@ -85,7 +85,7 @@ impl Route {
         self.errors.contains(&(status, code))
     }
 
-    /// Whoever watches the node asks without being anybody.
+    /// Returns whether the route needs no authentication, like the health probes.
     pub(super) fn is_probe(&self) -> bool {
         !self.gives(401, "unauthenticated")
     }
@@ -94,27 +94,27 @@ impl Route {
         self.method == "GET"
     }
 
-    /// The replica does it beside the log.
+    /// Returns whether this is an administration route, which the replica handles without a state machine command.
     pub(super) fn is_admin(&self) -> bool {
         self.pattern.starts_with("/v1/cluster/") || self.pattern.starts_with("/v1/backup")
     }
 
-    /// It is told to others and not stored.
+    /// Returns whether the route is not a `GET` but stores nothing, like typing and presence.
     pub(super) fn is_passing(&self) -> bool {
         !self.is_read() && ["/v1/files/{file}/link", "/v1/presence", "/v1/rooms/{room}/typing"].contains(&self.pattern)
     }
 
-    /// A command of the log: conditions are held against it.
+    /// Returns whether the route proposes a command to the log, and so supports conditions.
     pub(super) fn is_logged(&self) -> bool {
         self.gives(412, "precondition_failed")
     }
 
-    /// What was decided is remembered under a key.
+    /// Returns whether the route stores its result under an idempotency key.
     pub(super) fn takes_keys(&self) -> bool {
         self.gives(422, "idempotency_mismatch")
     }
 
-    /// It waits until the node reflects a position.
+    /// Returns whether the route is a read that can wait for a minimum position.
     pub(super) fn takes_positions(&self) -> bool {
         self.is_read() && self.gives(410, "position_expired")
     }

@@ -1,4 +1,4 @@
-//! The node that the tables ask: furnished so that there is something for every refusal.
+//! The fixture for the table tests: a state with the data needed to cause every refusal.
 
 use std::sync::Arc;
 
@@ -12,10 +12,10 @@ use crate::caller::Node;
 use crate::identities;
 use crate::memory::MemoryReplica;
 
-/// Under this key everybody has asked for something else each.
+/// An idempotency key that every caller has already used for a different request.
 pub(super) const USED: &str = "used";
 const PASSWORD: &str = "correct horse";
-/// Its hash, made with the least work that there is: every test furnishes a node of its own.
+/// The hash of `PASSWORD`, with the cheapest parameters because every test builds its own fixture.
 const HASH: &str = "$argon2id$v=19$m=8,t=1,p=1$W9UGSyuuALSNXWQv7xv1Xg$DRt+Gkli4ulZqkQYznsCsznnfS4n0zoWKG0kqp7ffSM";
 
 static WORLD: OnceCell<World> = OnceCell::const_new();
@@ -25,29 +25,29 @@ pub(super) struct World {
     /// The token of ann's session.
     pub(super) session: String,
     pub(super) session_number: u64,
-    /// With it ann may set a new password.
+    /// A password reset token for ann.
     pub(super) password_token: String,
-    /// The token of one whose time is over.
+    /// The token of an expired session.
     pub(super) ended: String,
-    /// Ann's token of the lock `held`.
+    /// Ann's fencing token for the lock `held`.
     pub(super) held: u64,
-    /// Her token of the lock `late`, whose ttl is over.
+    /// Ann's fencing token for the lock `late`, which has expired.
     pub(super) late: u64,
     /// The number of a report.
     pub(super) report: u64,
-    /// The id of a text of ann's that nothing names.
+    /// The id of a text file that ann uploaded and nothing refers to.
     pub(super) file: String,
     /// The id of a pending delivery of the hook `crm`.
     pub(super) delivery: String,
 }
 
-/// The same for all tests of a process: it is only looked at, and copied.
+/// Returns the fixture that all tests of a process share. Tests only read or copy it.
 pub(super) async fn world() -> &'static World {
     WORLD.get_or_init(World::furnish).await
 }
 
 impl World {
-    /// A node with a copy of its own.
+    /// Returns a node with its own copy of the state.
     pub(super) fn node(&self, mut config: ApiConfig) -> Node {
         config.accounts.issuers = vec![identities::issuer()];
         Node::over(self.replica.twin(), config)
@@ -75,8 +75,8 @@ impl World {
         }
         let role = json!({"role": "admin"});
         done(&node, "", "PATCH", "/v1/users/chief", role).await;
-        // `hall` and `full` are open to all, `den` is ann's with bob in it, `pair` is theirs alone; eve is a
-        // stranger everywhere.
+        // `hall` and `full` are public. `den` is ann's group with bob as a member, and `pair` is their direct room. Eve
+        // is not a member of any room.
         for (who, body) in [
             ("", json!({"room": "hall", "kind": "public"})),
             ("", json!({"room": "full", "kind": "public", "attributes": long})),
@@ -85,7 +85,7 @@ impl World {
         ] {
             done(&node, who, "POST", "/v1/rooms", body).await;
         }
-        // In the hall: one that was edited, one that was redacted, and bob's.
+        // `hall` gets three messages: one that is edited below, one that is redacted, and one from bob.
         for (who, room, body) in [
             ("ann", "hall", json!({"text": "hello", "client_id": "c1"})),
             ("ann", "hall", json!({"text": "secret"})),
@@ -99,7 +99,7 @@ impl World {
         done(&node, "ann", "PATCH", "/v1/rooms/hall/messages/1", edit).await;
         done(&node, "ann", "DELETE", "/v1/rooms/hall/messages/2", Value::Null).await;
 
-        // Mallory is banned wherever one may come by oneself; full is invited, and eve blocked by bob.
+        // Mallory is banned from `hall` and `den`, the user `full` is invited to `den`, and bob has blocked eve.
         for room in ["hall", "den"] {
             let ban = format!("/v1/rooms/{room}/bans/mallory");
             done(&node, "", "PUT", &ban, Value::Null).await;
@@ -122,7 +122,7 @@ impl World {
 
         let theme = json!({"value": {"dark": true}});
         done(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
-        // As much as fits: 16 times 64 KiB, with the quotation marks.
+        // Fill the quota of the user `full`: 16 values of 64 KiB, including the quotation marks.
         let value = json!({"value": "x".repeat((64 << 10) - 2)});
         for key in 0..16 {
             done(&node, "full", "PUT", &format!("/v1/me/data/{key}"), value.clone()).await;
@@ -182,7 +182,8 @@ impl World {
     }
 }
 
-/// `bot` is a service, and banned from the room `full`. Gives the id of a delivery; these nodes post none.
+/// Sets up the bus, with `bot` as a service that is banned from the room `full`. Returns the id of a pending hook
+/// delivery, which these nodes never send.
 async fn furnish_bus(node: &Node) -> String {
     done(node, "", "PATCH", "/v1/users/bot", json!({"role": "service"})).await;
     let instance = json!({"address": "a.invalid:80", "ttl_ms": 3_600_000});
@@ -236,7 +237,7 @@ async fn acquire(node: &Node, lock: &str, ttl_ms: u64) -> u64 {
     granted["token"].as_u64().unwrap()
 }
 
-/// The token, and the session's number.
+/// Signs in as ann. Returns the token and the session's number.
 async fn sign_in(node: &Node) -> (String, u64) {
     let body = json!({"user": "ann", "password": PASSWORD});
     let session = done(node, "", "POST", "/v1/sessions", body).await;
