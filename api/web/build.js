@@ -1,5 +1,5 @@
-// Builds dist, which nodes serve: the page, and the client for the programs of others. With --check it only says whether
-// dist is what the sources make.
+// Builds the dist folder that nodes serve: the page, and a bundle of the client for other programs. With --check, only
+// reports whether dist is up to date.
 
 import { readFile, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
@@ -7,12 +7,12 @@ import { build } from "esbuild";
 
 const at = (path) => new URL(path, import.meta.url);
 
-/** Preact's licence wants to be in every copy. */
+/** Preact's licence, which must be included in every copy. */
 const licence = await readFile(at("node_modules/preact/LICENSE"), "utf8");
 
 const files = new Map();
 
-/** `entryPoints`: each file of dist without its ending, and what it is made of. */
+/** Bundles `entryPoints`, which maps each output name (without its extension) to a source file. */
 async function bundle(entryPoints, banner, endings = {}) {
   const { outputFiles } = await build({
     absWorkingDir: at(".").pathname,
@@ -34,7 +34,7 @@ async function bundle(entryPoints, banner, endings = {}) {
 await bundle({ app: "src/main.tsx" }, `Built from api/web/src by "npm run build". Holds Preact:\n\n${licence.trim()}`);
 await bundle({ app: "src/app.css" });
 await bundle({ worker: "src/push/worker.ts" }, 'Built from api/web/src by "npm run build".');
-// Node takes a lone file for a module only if it is called so.
+// Node treats a standalone file as an ES module only if its extension is .mjs.
 await bundle(
   { client: "../sdk/typescript/src/index.ts" },
   "@quorate/client for browsers and Node. Licence: Apache-2.0. How to use it: api/sdk/typescript/README.md",
@@ -56,6 +56,6 @@ for (const [name, content] of files) {
   }
 }
 if (process.argv.includes("--check") && stale.length > 0) {
-  console.error(`dist/${stale.join(", dist/")}: not what the sources make. Run "npm run build" and commit dist.`);
+  console.error(`dist/${stale.join(", dist/")}: out of date. Run "npm run build" and commit dist.`);
   process.exitCode = 1;
 }

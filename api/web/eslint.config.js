@@ -1,7 +1,7 @@
 import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
-/** What Node has, beside the language; and what tests use of the page. */
+/** The globals that Node adds to the language, and the browser globals that tests use inside the page. */
 const known = ["process", "console", "fetch", "setTimeout", "clearTimeout", "Buffer", "URL", "Blob"];
 const inPage = ["window", "document", "MutationObserver"];
 
@@ -13,13 +13,13 @@ export default tseslint.config(
     extends: [tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
-      // Texts and names of people reach the page as text nodes, never as markup.
+      // User content must be inserted as text nodes, never as HTML.
       "no-restricted-syntax": [
         "error",
         { selector: "JSXAttribute[name.name='dangerouslySetInnerHTML']", message: "Show texts as text." },
         { selector: "MemberExpression[property.name=/^(inner|outer)HTML$/]", message: "Show texts as text." },
       ],
-      // A number in a text is written as it is.
+      // Numbers are allowed in template strings.
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
   },

@@ -1,7 +1,7 @@
 import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
-/** What Node has, beside the language. */
+/** The globals that Node adds to the language. */
 const known =
   "process console fetch setTimeout clearTimeout Buffer URL Blob File Headers Response AbortController AbortSignal".split(
     " ",
@@ -15,8 +15,8 @@ export default tseslint.config(
     extends: [tseslint.configs.strictTypeChecked, tseslint.configs.stylisticTypeChecked],
     languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
-      // A number in a text is written as it is.
       "@typescript-eslint/no-unused-vars": ["error", { varsIgnorePattern: "^_$" }],
+      // Numbers are allowed in template strings.
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
     },
   },

@@ -442,12 +442,12 @@ function D2(n2, t4) {
 var QuorateError = class extends Error {
   name = "QuorateError";
   code;
-  /** The HTTP status; 0 if no node has answered. */
+  /** The HTTP status, or 0 if no node responded. */
   status;
   detail;
-  /** Stands in the node's log. Empty if no node has answered. */
+  /** The id of the request in the node's log. Empty if no node responded. */
   requestId;
-  /** The same request may succeed later. */
+  /** Whether the same request may succeed later. */
   retryable;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   outcome;
@@ -475,7 +475,7 @@ var PAUSE_MAX_MS = 1e3;
 var Nodes = class {
   #nodes;
   #preferred;
-  /** Clients begin at different nodes, so that not all of them ask the first one. */
+  /** Starts with a random node, so that clients do not all use the first one. */
   constructor(urls, chance) {
     const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
     const preferred = nodes[Math.min(Math.floor(chance * nodes.length), nodes.length - 1)];
@@ -488,7 +488,9 @@ var Nodes = class {
   get preferred() {
     return this.#preferred.url;
   }
-  /** The node to ask after waiting so long: the one that answered last, else whichever is free first. */
+  /**
+   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
+   */
   choose(now) {
     const start = this.#nodes.indexOf(this.#preferred);
     const inTurn = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
@@ -522,7 +524,7 @@ function pathOf(template, names = {}, query = {}) {
   const path = template.replace(/\{(\w+)\}/g, (_3, key) => {
     const name = String(names[key] ?? "");
     if (name === "" || name === "." || name === "..") {
-      throw new TypeError(`${key}: ${JSON.stringify(name)} cannot stand in a path`);
+      throw new TypeError(`${key}: ${JSON.stringify(name)} cannot be used in a path`);
     }
     return encodeURIComponent(name);
   });
@@ -540,7 +542,7 @@ var SseDecoder = class {
   #id;
   #data = [];
   #length = 0;
-  /** The frames that the text completes. */
+  /** Appends text and returns the frames that it completes. */
   push(text) {
     const lines = (this.#rest + text).split("\n");
     this.#rest = lines.pop() ?? "";
@@ -627,7 +629,7 @@ var Feed = class {
   #presence;
   #stream;
   #isFrozen = false;
-  /** Ends the pause before the next connection. */
+  /** Aborted to cut short the pause before the next connection. */
   #hurry = new AbortController();
   constructor(quorate, position, presence, handlers) {
     this.#quorate = quorate;
@@ -635,7 +637,7 @@ var Feed = class {
     this.#presence = presence;
     this.#handlers = handlers;
   }
-  /** Whose presence the feed tells. That is agreed when a connection begins, so there has to be a new one. */
+  /** Sets the users whose presence the feed reports. This reconnects, because the list is part of the request. */
   watch(presence) {
     this.#presence = presence;
     this.reconnect();
@@ -644,7 +646,10 @@ var Feed = class {
     this.#hurry.abort();
     this.#stream?.close();
   }
-  /** Goes on until the signal is aborted. Throws when nodes refuse to go on: 410, or nobody is signed in. */
+  /**
+   * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
+   * signed out.
+   */
   async run(signal) {
     const hurry = () => {
       this.reconnect();
@@ -673,7 +678,7 @@ var Feed = class {
       stopFreezing();
     }
   }
-  /** Follows one connection to its end. False: nothing came over it. */
+  /** Reads one connection until it ends. Returns whether any event arrived. */
   async #connection(signal) {
     const presence = this.#presence;
     const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
@@ -752,7 +757,7 @@ var People = class {
     this.#quorate = quorate;
     this.#changed = changed;
   }
-  /** By id or by present name. What is not known is asked for, together with what else is wanted in this moment. */
+  /** Returns a cached profile by id or current name. Missing profiles are collected and loaded in one batch. */
   get(key) {
     const profile = this.#profiles.get(key) ?? { user: void 0, isStale: true };
     this.#profiles.delete(key);
@@ -787,7 +792,7 @@ var People = class {
     this.#presence.set(presence.user, presence);
     this.#changed();
   }
-  /** Forgets the presence of all others. */
+  /** Drops the presence of all users except these. */
   watch(users) {
     for (const user of this.#presence.keys()) {
       if (!users.includes(user)) {
@@ -987,7 +992,10 @@ var Files = class {
       this.#links.clear();
     });
   }
-  /** Resolves when a majority of the nodes has the file. If the node fails, the upload begins again at another. */
+  /**
+   * Uploads a file, and resolves when a majority of the nodes has it. If the node fails, the upload restarts on
+   * another.
+   */
   async upload(content, options = {}) {
     const { name = content.name, signal } = options;
     await content.slice(0, 1).arrayBuffer();
@@ -1000,13 +1008,15 @@ var Files = class {
     );
     return JSON.parse(await answer.text());
   }
-  /** The whole file, in memory. To stream it, `fetch` its link. */
+  /** Downloads the whole file into memory. To stream it, `fetch` its link. */
   async download(id, options = {}) {
     const { width, height, signal } = options;
     const input = { path: { file: id }, query: { width, height }, signal };
     return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
   }
-  /** A URL for `<img>`, `<audio>` and `<video>`, at the node that answered last. It works for some minutes. */
+  /**
+   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
+   */
   async link(id, { width, height, fresh = false } = {}) {
     const kept = this.#links.get(id);
     const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());
@@ -1060,14 +1070,16 @@ var Notifications = class {
   async setRules(rules) {
     await this.#quorate.put("/v1/me/notifications", { body: rules });
   }
-  /** The `applicationServerKey` for `pushManager.subscribe()`. */
+  /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
   async publicKey() {
     return (await this.#quorate.get("/v1/push/key")).public_key;
   }
   async devices() {
     return (await this.#quorate.get("/v1/me/devices")).devices;
   }
-  /** Notifies a web hook or a browser. `device` is a name of your choice; it replaces what had this name. */
+  /**
+   * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
+   */
   async setDevice(device, target) {
     const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
@@ -1123,18 +1135,18 @@ var Transport = class {
     this.#nodes = nodes;
     this.#random = random2;
   }
-  /** The answer, with its whole body in `text`. */
+  /** Sends the request, and returns the response's headers and its whole body as text. */
   async call(request, times, signal) {
     return this.#perform(request, times, signal, async (response) => ({
       headers: response.headers,
       text: await response.text()
     }));
   }
-  /** As `call`, for an answer that need not be text. */
+  /** Like `call`, but returns the body as a `Blob`. */
   async blob(request, times, signal) {
     return this.#perform(request, times, signal, (response) => response.blob());
   }
-  /** An answer that goes on: only its beginning has to come in time. */
+  /** Opens a streaming response. The time limits apply only until its headers arrive. */
   async open(request, times, signal) {
     return this.#perform(request, times, signal, (response, abort, node) => {
       if (!response.body) {
@@ -1323,14 +1335,14 @@ var Quorate = class extends Store {
   #times;
   #nodes;
   #transport;
-  /** With `getJwt`, the app knows who its user is. What is stored may be of somebody else. */
+  /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
   #storage;
   #session;
-  /** Until the next sign-in or `resume()`. */
+  /** True from `signOut()` until the next sign-in or `resume()`. */
   #isSignedOut = false;
   #renewal;
   #prolonging;
-  /** The state after the newest write. */
+  /** The position of this client's newest write. */
   #written = "";
   constructor(options = {}) {
     super();
@@ -1342,18 +1354,18 @@ var Quorate = class extends Store {
     this.#nodes = new Nodes(nodes, random2());
     this.#transport = new Transport(this.#nodes, random2);
   }
-  /** Undefined: nobody is signed in. */
+  /** The current session, or `undefined` if there is none. */
   get session() {
     return this.#session;
   }
   get isSignedIn() {
     return this.#session !== void 0 || this.#options.token !== void 0;
   }
-  /** The URL of the node that answered last. */
+  /** The URL of the node that responded last. */
   get node() {
     return this.#nodes.preferred;
   }
-  /** Goes on with the session of `storage`, or signs in with `getJwt`. False: somebody has to sign in. */
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     this.#isSignedOut = false;
     this.#session ??= await this.#stored();
@@ -1365,17 +1377,17 @@ var Quorate = class extends Store {
     }
     return this.isSignedIn;
   }
-  /** Begins a session. One that there was goes on without this client. */
+  /** Starts a new session. A previous session stays valid, but this client stops using it. */
   async signIn(credentials) {
     this.#isSignedOut = false;
     return this.#signIn(credentials);
   }
-  /** Makes an account and signs in. Nodes permit it with `--sign-up open`. */
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
     await this.#send(this.#request("post", "/v1/users", { body: user }, void 0));
     return this.signIn({ user: user.user, password: user.password });
   }
-  /** Ends the session on all nodes. The client forgets it also when no node can be reached. */
+  /** Ends the session on all nodes. The client drops the session even if no node can be reached. */
   async signOut() {
     const token = this.#session?.token;
     this.#isSignedOut = true;
@@ -1409,13 +1421,13 @@ var Quorate = class extends Store {
   search(words, options = {}) {
     return search(this, words, options);
   }
-  /** @internal A call that moves a file. A node may be silent for `moreMs` longer than in other calls. */
+  /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method, path, input, transfer, moreMs) {
     const request = { ...this.#request(method, path, input, void 0), transfer };
     const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
     return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
   }
-  /** @internal The beginning of an endless answer. */
+  /** @internal Opens a streaming response. */
   openStream(path, signal) {
     return this.#signedIn((token) => this.#transport.open(this.#request("get", path, {}, token), this.#times, signal));
   }
@@ -1471,7 +1483,7 @@ var Quorate = class extends Store {
     };
     return withToken(request, token);
   }
-  /** Calls with the token, and again with a new one if that has ended and can be renewed. */
+  /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
   async #signedIn(call) {
     const session = this.#session;
     const token = session?.token ?? this.#options.token;
@@ -1485,7 +1497,7 @@ var Quorate = class extends Store {
       return call(this.#session?.token);
     }
   }
-  /** Whether there is a session after all, now that this token was refused. */
+  /** Returns whether a usable session exists after this token was refused, and renews the session if necessary. */
   async #hasSession(refused) {
     if (this.#session && this.#session.token !== refused) {
       return true;
@@ -1527,7 +1539,10 @@ var Quorate = class extends Store {
     }
     this.notify();
   }
-  /** Asks how long the session lasts: this machine's clock may be wrong. If it fails, the next 401 renews the session. */
+  /**
+   * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
+   * wrong. If that fails, the next 401 renews the session.
+   */
   #prolongInTime() {
     clearTimeout(this.#prolonging);
     const { getJwt } = this.#options;
@@ -1630,7 +1645,7 @@ var Outbox = class {
   constructor(room) {
     this.#room = room;
   }
-  /** Those that are not among these. */
+  /** Returns the outbox's messages that are not in `arrived`. */
   besides(arrived) {
     if (this.#messages.length === 0) {
       return this.#messages;
@@ -1638,10 +1653,10 @@ var Outbox = class {
     const keys2 = new Set(arrived.map(({ key }) => key));
     return this.#messages.filter(({ key }) => !keys2.has(key));
   }
-  /** Resolves when the store has the message, or when it has failed. */
+  /** Queues a message. Resolves when it is stored or has failed. */
   add({ files, text = "", ...message }) {
     if (this.#messages.length >= WAITING_MAX) {
-      throw new RangeError(`${WAITING_MAX} messages wait already`);
+      throw new RangeError(`${WAITING_MAX} messages are already waiting to be sent`);
     }
     JSON.stringify([text, message]);
     const client_id = message.client_id ?? randomId();
@@ -1671,18 +1686,18 @@ var Outbox = class {
     void this.send();
     return settled2;
   }
-  /** The feed or a page has brought the message, perhaps before the answer to the request. */
+  /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
   arrived(message) {
     if (message.client_id !== void 0 && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
       this.#settle(message.client_id, stored(message, this.#room.me()));
     }
   }
-  /** Of messages up to this seq no event comes any more. */
+  /** Drops the sent messages up to this seq, because the feed will not deliver them. */
   forgetSent(lastSeq) {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
-  /** The room is over for this user. Nothing may be sent in the name of the next one. */
+  /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
   end() {
     this.#isOver = true;
     const waiting = this.#messages.find((one) => one.state === "pending");
@@ -1690,7 +1705,7 @@ var Outbox = class {
       this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
     }
   }
-  /** Sends all that waits, in its order. That includes what has failed for want of a node. */
+  /** Sends the pending messages in order, including those that failed because no node was reachable. */
   async send() {
     if (this.#messages.some(hasFoundNoNode)) {
       this.#set(this.#messages.map((one) => hasFoundNoNode(one) ? again(one) : one));
@@ -1719,7 +1734,9 @@ var Outbox = class {
     }
     this.#isSending = false;
   }
-  /** If no node could be reached, all that waits fails, or it would overtake this message when that is sent again. */
+  /**
+   * Marks the message as failed. If no node was reachable, all pending messages fail, so that none overtakes this one.
+   */
   #failed(message, error) {
     if (!this.#messages.some((one) => one.client_id === message.client_id)) {
       return;
@@ -1787,9 +1804,9 @@ var Receipts = class {
   #path;
   #changed;
   #all = /* @__PURE__ */ new Map();
-  /** The user has read up to here, … */
+  /** The seq up to which the user has read. */
   #toTell = 0;
-  /** … and the store knows it up to here. */
+  /** The read position that the cluster has confirmed. */
   #told = 0;
   #isTelling = false;
   isLoaded = false;
@@ -1801,7 +1818,7 @@ var Receipts = class {
   get all() {
     return this.#all;
   }
-  /** The first 500 members. Rooms of more than 100 tell nobody how that goes on. */
+  /** Loads the receipts of the first 500 members. Rooms with more than 100 members send no updates afterwards. */
   async load() {
     const { receipts } = await this.#quorate.get("/v1/rooms/{room}/receipts", {
       path: this.#path,
@@ -1812,7 +1829,7 @@ var Receipts = class {
       this.take(receipt);
     }
   }
-  /** Nobody ever reads back, so the order does not matter. */
+  /** Applies a receipt. Receipts only move forward, so their order does not matter. */
   take({ user, delivered, read }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
     if (delivered > before.delivered || read > before.read) {
@@ -1821,13 +1838,13 @@ var Receipts = class {
       this.#changed();
     }
   }
-  /** Who says something has read what is before it, and no event tells that. */
+  /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
   sent({ sender, seq, thread, kind }) {
     if (this.isLoaded && thread === void 0 && kind !== "system") {
       this.take({ user: sender, delivered: seq, read: seq });
     }
   }
-  /** The event was made before the store had heard how far the user has read. */
+  /** Returns whether the event predates the user's latest read position. */
   isOutdated(event) {
     return event.read < this.#toTell;
   }
@@ -1838,7 +1855,7 @@ var Receipts = class {
   end() {
     this.#toTell = this.#told;
   }
-  /** Tells the store what it does not know yet. After a failure the next connection of the feed calls this again. */
+  /** Sends the user's read position if it has advanced. After a failure, it is sent again when the feed reconnects. */
   async tell() {
     if (this.#isTelling) {
       return;
@@ -1907,12 +1924,12 @@ var Timeline = class {
   #changed;
   #messages = [];
   #loading;
-  /** Events that came while a page was on its way: the page may be older. */
+  /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
   #meanwhile = [];
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
-  /** `max`: when there would be more messages, those at the other end go, and can be loaded again. */
+  /** `max` is the maximum number of messages. Loading more evicts those at the opposite end. */
   constructor(me, max, changed) {
     this.#me = me;
     this.#max = max;
@@ -1929,12 +1946,12 @@ var Timeline = class {
     this.isLoaded = this.hasOlder = this.hasNewer = false;
     this.#changed();
   }
-  /** The feed has left something out: new messages do not join before the next page. */
+  /** Stops appending new messages until the next page is loaded, because the feed has missed events. */
   detach() {
     this.hasNewer = this.isLoaded;
     this.#changed();
   }
-  /** Loads one page at a time. `what` names the page: calls for the same one share it. */
+  /** Loads one page at a time. `what` identifies the page, so that concurrent calls for it share one request. */
   async load(what, join, ask) {
     while (this.#loading) {
       const { what: other, done: done2 } = this.#loading;
@@ -2035,7 +2052,7 @@ var Timeline = class {
 // ../sdk/typescript/src/thread.ts
 var PAGE = 100;
 var Thread = class extends Store {
-  /** The message that they answer. */
+  /** The seq of the message that started the thread. */
   seq;
   #context;
   #path;
@@ -2061,11 +2078,11 @@ var Thread = class extends Store {
       }
     );
   }
-  /** The message that began the thread, after `load()`. */
+  /** The message that started the thread, available after `load()`. */
   get root() {
     return this.#root;
   }
-  /** The loaded answers, oldest first, then those that are on their way. */
+  /** The loaded replies, oldest first, followed by those that are still being sent. */
   get messages() {
     const { messages } = this.#timeline;
     this.#messages ??= [...messages, ...this.#outbox.besides(messages)].filter(({ thread }) => thread === this.seq);
@@ -2080,7 +2097,7 @@ var Thread = class extends Store {
   get isLoading() {
     return this.#timeline.isLoading;
   }
-  /** Loads the first answers. */
+  /** Loads the first page of replies. */
   async load() {
     await this.#load("first", "replace", void 0);
   }
@@ -2089,14 +2106,14 @@ var Thread = class extends Store {
       await this.#load("newer", "after", this.#cursor);
     }
   }
-  /** As `Room.send`, into this thread. */
+  /** Sends a reply to this thread, like `Room.send`. */
   async send(message) {
     const answer = typeof message === "string" ? { text: message } : message;
     const sent2 = this.#outbox.add({ ...answer, thread: this.seq });
     this.#loadRest().catch(() => void 0);
     return sent2;
   }
-  /** The user has seen all answers. */
+  /** Marks all replies as read. */
   async markRead() {
     if (this.#unread > 0) {
       this.#unread = 0;
@@ -2195,7 +2212,7 @@ var Typists = class {
 };
 var OwnTyping = class {
   #say;
-  /** Undefined: others do not think that the user is typing. */
+  /** When typing was last reported. `undefined` if the user is not shown as typing. */
   #saidAt;
   constructor(say2) {
     this.#say = say2;
@@ -2208,7 +2225,7 @@ var OwnTyping = class {
       this.#say(isTyping).catch(() => void 0);
     }
   }
-  /** A message ends it without a word. */
+  /** Resets the state without a request, because sending a message clears the indicator. */
   sent() {
     this.#saidAt = void 0;
   }
@@ -2272,12 +2289,12 @@ var Room = class extends Store {
   get unread() {
     return this.#summary.unread;
   }
-  /** How many of them mention the user; counted up to 100. */
+  /** How many unread messages mention the user, counted up to 100. */
   get mentions() {
     return this.#summary.mentions;
   }
   /**
-   * The loaded messages of the conversation, oldest first, then those that are on their way. Answers in threads are in
+   * The loaded messages, oldest first, followed by those that are still being sent. Thread replies are in
    * `thread(seq).messages`.
    */
   get messages() {
@@ -2287,18 +2304,18 @@ var Room = class extends Store {
     );
     return this.#messages;
   }
-  /** `loadOlder()` brings more. */
+  /** Whether `loadOlder()` can load more messages. */
   get hasOlder() {
     return this.#timeline.hasOlder;
   }
-  /** The messages end before the newest: `loadNewer()` brings more, `load()` returns to the newest. */
+  /** Whether there are messages after the loaded ones. `loadNewer()` loads more, and `load()` jumps to the newest. */
   get hasNewer() {
     return this.#timeline.hasNewer;
   }
   get isLoading() {
     return this.#timeline.isLoading;
   }
-  /** Others who are typing. */
+  /** The other users who are typing. */
   get typing() {
     return this.#typists.names;
   }
@@ -2310,7 +2327,10 @@ var Room = class extends Store {
   get pins() {
     return this.#pins ?? [];
   }
-  /** The other member of a direct room. The first use asks for it, and subscribers hear when it is there. */
+  /**
+   * The other member of a direct room. The first access starts loading it, and subscribers are notified when it
+   * arrives.
+   */
   get peer() {
     if (this.#summary.kind === "direct" && !this.#isPeerAsked) {
       this.#isPeerAsked = true;
@@ -2318,7 +2338,7 @@ var Room = class extends Store {
     }
     return this.#peer;
   }
-  /** Loads the newest messages, or those around one of them. */
+  /** Loads the newest messages, or the messages around the seq `around`. */
   async load({ around } = {}) {
     await this.#load(`around ${around}`, "replace", { around });
   }
@@ -2335,8 +2355,8 @@ var Room = class extends Store {
     }
   }
   /**
-   * Shows the message at once, and sends it after those before it. Resolves when the store has it or it has failed:
-   * then its `state` is "failed".
+   * Shows the message immediately, and sends it after the earlier ones. Resolves when it is stored, or with `state`
+   * "failed" when sending has failed.
    */
   async send(message) {
     this.#typing.sent();
@@ -2346,11 +2366,14 @@ var Room = class extends Store {
     }
     return sent2;
   }
-  /** Call it at each key: others hear it every 3 s, and no more once the message is there. */
+  /**
+   * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
+   * message clears the indicator.
+   */
   setTyping(isTyping = true) {
     this.#typing.set(isTyping);
   }
-  /** The user has seen the messages up to this one, or all. Costs nothing where that is known already. */
+  /** Marks the messages up to `seq` as read, by default all. Sends no request if they are already marked. */
   markRead(seq = this.#summary.last_seq) {
     const summary = this.#summary;
     if (seq <= summary.read) {
@@ -2365,11 +2388,11 @@ var Room = class extends Store {
     const path = { room: this.name, seq };
     await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path, body: { text } });
   }
-  /** Removes the content of a message for good. */
+  /** Permanently removes the content of a message. */
   async redact(seq) {
     await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}", { path: { room: this.name, seq } });
   }
-  /** `key` is an emoji or a short word. */
+  /** Adds a reaction. `key` is an emoji or a short word. */
   async react(seq, key) {
     const path = { room: this.name, seq, key };
     await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
@@ -2396,7 +2419,7 @@ var Room = class extends Store {
   loadReceipts() {
     return this.#receipts.load();
   }
-  /** No notifications from this room, or again. */
+  /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true) {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
@@ -2404,7 +2427,7 @@ var Room = class extends Store {
     const path = { room: this.name, user: this.#context.me().user };
     await this.#context.quorate.delete("/v1/rooms/{room}/members/{user}", { path });
   }
-  /** The answers to a message that stand apart from the conversation. */
+  /** Returns the thread of replies to the message with this seq. */
   thread(seq) {
     const thread = this.#threads.get(seq) ?? new Thread(this.#context, this.name, this.#outbox, seq);
     this.#threads.delete(seq);
@@ -2421,12 +2444,12 @@ var Room = class extends Store {
     this.#timeline.forget();
     forgetUnwatched(this.#threads, 0);
   }
-  /** @internal The feed has a connection. */
+  /** @internal Resends unsent messages and receipts after the feed has connected. */
   connected() {
     void this.#outbox.send();
     void this.#receipts.tell();
   }
-  /** @internal The room as a new overview has it: the feed has left something out. */
+  /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
   async renew(summary) {
     this.#setSummary(summary);
     this.#outbox.forgetSent(summary.last_seq);
@@ -2443,19 +2466,19 @@ var Room = class extends Store {
     }
     await Promise.allSettled(again2);
   }
-  /** @internal A summary that may be newer than the feed's position. */
+  /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
   refresh(summary) {
     if (summary.last_seq >= this.#summary.last_seq) {
       this.#setSummary(summary);
     }
   }
-  /** @internal The room is over for the user. */
+  /** @internal Stops the room's activity, because the user has left it or the chat was closed. */
   end() {
     this.#outbox.end();
     this.#receipts.end();
     this.#typists.clear();
   }
-  /** @internal Takes in what the feed tells of this room. */
+  /** @internal Applies a feed event for this room. */
   take(event) {
     const me = this.#context.me();
     switch (event.event) {
@@ -2541,11 +2564,11 @@ var MEANWHILE_MAX2 = 1e3;
 var Rooms = class {
   #context;
   #roomContext;
-  /** The least active first: a Map keeps the order in which rooms were put in. */
+  /** The rooms in insertion order, least recently active first. */
   #rooms = /* @__PURE__ */ new Map();
-  /** Rooms with messages, the latest last. */
+  /** The rooms with messages in memory, least recently loaded first. */
   #loaded = /* @__PURE__ */ new Map();
-  /** Rooms that are being asked for, with what the feed tells of them meanwhile. */
+  /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
   #asked = /* @__PURE__ */ new Map();
   #list;
   #unread;
@@ -2585,11 +2608,11 @@ var Rooms = class {
   get(name) {
     return this.#rooms.get(name);
   }
-  /** From memory, or from the store. Rejects if the user is not in the room. */
+  /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name) {
     return this.#rooms.get(name) ?? this.#ask(name);
   }
-  /** The rooms of a new overview, the most active first. Those that were there before catch up by themselves. */
+  /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
   renew(summaries) {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -2618,7 +2641,7 @@ var Rooms = class {
     }
     this.#changed();
   }
-  /** Takes in what the feed tells of a room. */
+  /** Applies a feed event to its room. */
   take(event) {
     if (!("room" in event.data)) {
       return;
@@ -2751,14 +2774,14 @@ var WATCHED_MAX = 500;
 var WATCHED_LENGTH_MAX = 24e3;
 var PAUSE_MAX_MS3 = 1e4;
 var Chat = class extends Store {
-  /** For all that docs/API.md has beside. */
+  /** The underlying client, for all other calls of docs/API.md. */
   quorate;
   #changes = new Changes();
   #people;
   #rooms;
   #roomsMax;
   #listeners = /* @__PURE__ */ new Map();
-  /** The last message of each room that listeners have heard of: an event may come twice. */
+  /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
   #told = /* @__PURE__ */ new Map();
   #me = { user: "", id: -1, role: "user" };
   #invitations = [];
@@ -2766,7 +2789,7 @@ var Chat = class extends Store {
   #watched = [];
   #status = "closed";
   #feed;
-  /** Since the last connection. */
+  /** The number of failures since the last successful connection. */
   #failures = 0;
   #running = new AbortController();
   constructor(options = {}) {
@@ -2786,11 +2809,11 @@ var Chat = class extends Store {
   get status() {
     return this.#status;
   }
-  /** Who is signed in. */
+  /** The signed-in user. */
   get me() {
     return this.#me.id < 0 ? void 0 : this.#me;
   }
-  /** The user's rooms, those with the newest messages first. Another array whenever something in it has changed. */
+  /** The user's rooms, most recently active first. Returns a new array whenever any of them has changed. */
   get rooms() {
     return this.#rooms.list;
   }
@@ -2811,22 +2834,22 @@ var Chat = class extends Store {
   search(words, options) {
     return this.quorate.search(words, options);
   }
-  /** A room in memory. */
+  /** Returns the room if it is in memory. */
   room(name) {
     return this.#rooms.get(name);
   }
   /**
-   * The profile of a message's `sender_id`, or of a present name. Undefined until it is there: the first use asks for it,
-   * and subscribers hear when it has come or changed.
+   * Returns the profile for a message's `sender_id` or a current user name. The first call starts loading it and
+   * returns `undefined`. Subscribers are notified when the profile arrives or changes.
    */
   person(idOrName) {
     return this.#people.get(idOrName);
   }
-  /** Of somebody whom `watchPresence()` names. */
+  /** Returns the presence of a user that was passed to `watchPresence()`. */
   presence(user) {
     return this.#people.presence(user);
   }
-  /** Goes on with the session that `storage` has, or signs in with `getJwt`. False: somebody has to sign in. */
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     try {
       await this.#begin(() => this.quorate.resume());
@@ -2837,11 +2860,11 @@ var Chat = class extends Store {
     }
     return this.quorate.isSignedIn;
   }
-  /** Resolves when the rooms are there. */
+  /** Signs in, and resolves when the rooms are loaded. */
   async signIn(credentials) {
     await this.#begin(() => this.quorate.signIn(credentials));
   }
-  /** Makes an account and signs in. Nodes permit it with `--sign-up open`. */
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
     await this.#begin(() => this.quorate.signUp(user));
   }
@@ -2849,15 +2872,15 @@ var Chat = class extends Store {
     this.#end("signed-out");
     await this.quorate.signOut();
   }
-  /** Closes the connection and stays signed in: `resume()` goes on. */
+  /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
   close() {
     this.#end("closed");
   }
-  /** A room that the user is in, also if it is not in memory. */
+  /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name) {
     return this.#rooms.find(name);
   }
-  /** Joins a room that is open to the user. `create`: makes a public room if there is none. */
+  /** Joins a room that is open to the user. With `create`, creates a public room if it does not exist. */
   async join(name, { create = false } = {}) {
     const member = { path: { room: name, user: this.#me.user } };
     try {
@@ -2881,7 +2904,7 @@ var Chat = class extends Store {
     await this.quorate.post("/v1/rooms", { body: room });
     return this.open(room.room);
   }
-  /** The one direct room with somebody. */
+  /** Returns the direct room with this user, and creates it if necessary. */
   async direct(user) {
     const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
     return this.open(room);
@@ -2891,7 +2914,7 @@ var Chat = class extends Store {
     const path = { room, user: this.#me.user };
     await this.quorate.delete("/v1/rooms/{room}/invitations/{user}", { path });
   }
-  /** Whose presence the feed tells from now on: at most 500 people. */
+  /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
     let length = 0;
     const watched2 = [...new Set(users)].sort().filter((user) => {
@@ -2904,7 +2927,10 @@ var Chat = class extends Store {
       this.#feed?.watch(this.#watched);
     }
   }
-  /** Calls the listener with the data of each event of this name, after the objects have changed. */
+  /**
+   * Calls the listener for each event with this name, after the event has been applied. Returns a function that removes
+   * the listener.
+   */
   on(event, listener) {
     const listeners = this.#listeners.get(event) ?? /* @__PURE__ */ new Set();
     const entry = { tell: listener };
@@ -2913,7 +2939,10 @@ var Chat = class extends Store {
       listeners.delete(entry);
     };
   }
-  /** Ends what was there, so that nothing of it happens in the name of the next user. Resolves when the overview is there. */
+  /**
+   * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
+   * overview is loaded.
+   */
   async #begin(signIn) {
     this.#end("connecting");
     const running = new AbortController();
@@ -2961,7 +2990,7 @@ var Chat = class extends Store {
       }
     }
   }
-  /** Asks for everything, and for the feed that goes on from there. */
+  /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
   async #overview(signal) {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
@@ -3033,7 +3062,7 @@ var Chat = class extends Store {
         this.#rooms.take(event);
     }
   }
-  /** The event does not say who invites. */
+  /** Reloads the invitations, because the event does not say who sent the invitation. */
   async #askForInvitations() {
     this.#invitationsAsked += 1;
     const asked = this.#invitationsAsked;
@@ -3257,7 +3286,7 @@ var zh3 = {
 
 // src/texts.ts
 var en4 = {
-  /** How the language calls itself. */
+  /** The language's own name for itself. */
   language: "English",
   ...en,
   ...en3,
@@ -3301,7 +3330,7 @@ var en4 = {
   notInRoom: (room) => `You are not in ${room}.`,
   noSuchRoom: (room) => `There is no room ${room} that you could see.`,
   chooseRoom: "Choose a room, or find a new one.",
-  // Making a room
+  // Creating a room
   name: "Name",
   whoMayJoin: "Who may join?",
   everybody: "Everybody",
@@ -3384,7 +3413,7 @@ var en4 = {
     ["Esc", "Close what is open"],
     ["?", "This list"]
   ],
-  // Whether it works
+  // Connection status and errors
   unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
   reachable: "Connected again.",
   errors: {
@@ -3636,7 +3665,7 @@ function random() {
 var chat = new Chat({
   nodes: [location.origin, ...otherNodes],
   storage: onDevice,
-  // All of them are drawn. Others come back when somebody scrolls there.
+  // All loaded messages are rendered, so keep few. The others are loaded again on scrolling.
   messagesMax: 300,
   random
 });
@@ -3715,12 +3744,12 @@ var Metrics = class {
       return name === void 0 ? [] : [[name, new Map(pairs), Number(value)]];
     });
   }
-  /** Of all samples that have these labels. */
+  /** Returns the sum of the metric's samples that have these labels. */
   sum(name, labels = {}) {
     const wanted = Object.entries(labels);
     return this.#samples.filter(([one, has]) => one === name && wanted.every(([key, value]) => has.get(key) === value)).reduce((sum, [, , value]) => sum + value, 0);
   }
-  /** The values that a label has in a metric. */
+  /** Returns the distinct values of one label of a metric. */
   labels(name, label) {
     return [...new Set(this.#samples.flatMap(([one, has]) => one === name ? has.get(label) ?? [] : []))];
   }
@@ -4368,9 +4397,9 @@ var places = /* @__PURE__ */ new Map();
 var uploads = 0;
 var keys = 0;
 var Attachments = class _Attachments extends Live {
-  /** The user has sent the message, and it waits for its files. */
+  /** True if the user has pressed send and the message is waiting for its uploads. */
   isDue = false;
-  /** Sends the message with the text that it has now. */
+  /** Sends the message with its current text. */
   send;
   /** Set while a voice message is being recorded. */
   stopRecording;
@@ -4379,7 +4408,7 @@ var Attachments = class _Attachments extends Live {
     places.set(place, attachments);
     return attachments;
   }
-  /** The place is no longer shown. */
+  /** Drops the entry of a composer that has been closed, unless it has files. */
   static leave(place) {
     const attachments = places.get(place);
     queueMicrotask(() => {
@@ -4407,7 +4436,7 @@ var Attachments = class _Attachments extends Live {
     this.isDue = false;
     this.value = this.value.filter((one) => one !== attachment);
   }
-  /** The message is a draft again. */
+  /** Cancels the pending send, so that the message is a draft again. */
   keepBack() {
     this.isDue = false;
     this.value = [...this.value];
@@ -4416,7 +4445,10 @@ var Attachments = class _Attachments extends Live {
     this.#change(attachment, { state: "waiting", bytes: 0 });
     _Attachments.#uploadNext();
   }
-  /** Hands over the files. Undefined if some are not stored: `send` is called when they are, unless one fails. */
+  /**
+   * Removes and returns the uploaded files. Returns `undefined` if some are not uploaded yet; `send` is then called
+   * when they are, unless one fails.
+   */
   take() {
     if (this.stopRecording) {
       this.stopRecording();
@@ -6086,7 +6118,7 @@ function useResults(question) {
     void chat.search(words, { ...optionsOf(question), cursor: before?.next_cursor, signal }).then(
       (page) => ({ found: before ? joined(before, page) : page }),
       (error) => (
-        // Half of a sender's name is nobody.
+        // A partly typed sender name gives `not_found`. Show that as no results.
         error instanceof QuorateError && error.code === "not_found" ? { found: { results: [], complete: true } } : { found: before, problem: explain(error) }
       )
     ).then((next) => {
@@ -7140,7 +7172,7 @@ function App() {
     }
   }, [isIn]);
   return (
-    // In another language everything is drawn anew.
+    // The key makes everything render again when the language changes.
     /* @__PURE__ */ a3("div", { class: "page", children: [
       isIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "hint", children: t3.connecting }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
       /* @__PURE__ */ a3(Overlay, {}),

@@ -4,12 +4,12 @@
 var QuorateError = class extends Error {
   name = "QuorateError";
   code;
-  /** The HTTP status; 0 if no node has answered. */
+  /** The HTTP status, or 0 if no node responded. */
   status;
   detail;
-  /** Stands in the node's log. Empty if no node has answered. */
+  /** The id of the request in the node's log. Empty if no node responded. */
   requestId;
-  /** The same request may succeed later. */
+  /** Whether the same request may succeed later. */
   retryable;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   outcome;
@@ -37,7 +37,7 @@ var PAUSE_MAX_MS = 1e3;
 var Nodes = class {
   #nodes;
   #preferred;
-  /** Clients begin at different nodes, so that not all of them ask the first one. */
+  /** Starts with a random node, so that clients do not all use the first one. */
   constructor(urls, chance) {
     const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
     const preferred = nodes[Math.min(Math.floor(chance * nodes.length), nodes.length - 1)];
@@ -50,7 +50,9 @@ var Nodes = class {
   get preferred() {
     return this.#preferred.url;
   }
-  /** The node to ask after waiting so long: the one that answered last, else whichever is free first. */
+  /**
+   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
+   */
   choose(now) {
     const start = this.#nodes.indexOf(this.#preferred);
     const inTurn = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
@@ -84,7 +86,7 @@ function pathOf(template, names = {}, query = {}) {
   const path = template.replace(/\{(\w+)\}/g, (_, key) => {
     const name = String(names[key] ?? "");
     if (name === "" || name === "." || name === "..") {
-      throw new TypeError(`${key}: ${JSON.stringify(name)} cannot stand in a path`);
+      throw new TypeError(`${key}: ${JSON.stringify(name)} cannot be used in a path`);
     }
     return encodeURIComponent(name);
   });
@@ -102,7 +104,7 @@ var SseDecoder = class {
   #id;
   #data = [];
   #length = 0;
-  /** The frames that the text completes. */
+  /** Appends text and returns the frames that it completes. */
   push(text) {
     const lines = (this.#rest + text).split("\n");
     this.#rest = lines.pop() ?? "";
@@ -189,7 +191,7 @@ var Feed = class {
   #presence;
   #stream;
   #isFrozen = false;
-  /** Ends the pause before the next connection. */
+  /** Aborted to cut short the pause before the next connection. */
   #hurry = new AbortController();
   constructor(quorate, position, presence, handlers) {
     this.#quorate = quorate;
@@ -197,7 +199,7 @@ var Feed = class {
     this.#presence = presence;
     this.#handlers = handlers;
   }
-  /** Whose presence the feed tells. That is agreed when a connection begins, so there has to be a new one. */
+  /** Sets the users whose presence the feed reports. This reconnects, because the list is part of the request. */
   watch(presence) {
     this.#presence = presence;
     this.reconnect();
@@ -206,7 +208,10 @@ var Feed = class {
     this.#hurry.abort();
     this.#stream?.close();
   }
-  /** Goes on until the signal is aborted. Throws when nodes refuse to go on: 410, or nobody is signed in. */
+  /**
+   * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
+   * signed out.
+   */
   async run(signal) {
     const hurry = () => {
       this.reconnect();
@@ -235,7 +240,7 @@ var Feed = class {
       stopFreezing();
     }
   }
-  /** Follows one connection to its end. False: nothing came over it. */
+  /** Reads one connection until it ends. Returns whether any event arrived. */
   async #connection(signal) {
     const presence = this.#presence;
     const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
@@ -314,7 +319,7 @@ var People = class {
     this.#quorate = quorate;
     this.#changed = changed;
   }
-  /** By id or by present name. What is not known is asked for, together with what else is wanted in this moment. */
+  /** Returns a cached profile by id or current name. Missing profiles are collected and loaded in one batch. */
   get(key) {
     const profile = this.#profiles.get(key) ?? { user: void 0, isStale: true };
     this.#profiles.delete(key);
@@ -349,7 +354,7 @@ var People = class {
     this.#presence.set(presence.user, presence);
     this.#changed();
   }
-  /** Forgets the presence of all others. */
+  /** Drops the presence of all users except these. */
   watch(users) {
     for (const user of this.#presence.keys()) {
       if (!users.includes(user)) {
@@ -549,7 +554,10 @@ var Files = class {
       this.#links.clear();
     });
   }
-  /** Resolves when a majority of the nodes has the file. If the node fails, the upload begins again at another. */
+  /**
+   * Uploads a file, and resolves when a majority of the nodes has it. If the node fails, the upload restarts on
+   * another.
+   */
   async upload(content, options = {}) {
     const { name = content.name, signal } = options;
     await content.slice(0, 1).arrayBuffer();
@@ -562,13 +570,15 @@ var Files = class {
     );
     return JSON.parse(await answer.text());
   }
-  /** The whole file, in memory. To stream it, `fetch` its link. */
+  /** Downloads the whole file into memory. To stream it, `fetch` its link. */
   async download(id, options = {}) {
     const { width, height, signal } = options;
     const input = { path: { file: id }, query: { width, height }, signal };
     return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
   }
-  /** A URL for `<img>`, `<audio>` and `<video>`, at the node that answered last. It works for some minutes. */
+  /**
+   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
+   */
   async link(id, { width, height, fresh = false } = {}) {
     const kept = this.#links.get(id);
     const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());
@@ -622,14 +632,16 @@ var Notifications = class {
   async setRules(rules) {
     await this.#quorate.put("/v1/me/notifications", { body: rules });
   }
-  /** The `applicationServerKey` for `pushManager.subscribe()`. */
+  /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
   async publicKey() {
     return (await this.#quorate.get("/v1/push/key")).public_key;
   }
   async devices() {
     return (await this.#quorate.get("/v1/me/devices")).devices;
   }
-  /** Notifies a web hook or a browser. `device` is a name of your choice; it replaces what had this name. */
+  /**
+   * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
+   */
   async setDevice(device, target) {
     const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
@@ -685,18 +697,18 @@ var Transport = class {
     this.#nodes = nodes;
     this.#random = random;
   }
-  /** The answer, with its whole body in `text`. */
+  /** Sends the request, and returns the response's headers and its whole body as text. */
   async call(request, times, signal) {
     return this.#perform(request, times, signal, async (response) => ({
       headers: response.headers,
       text: await response.text()
     }));
   }
-  /** As `call`, for an answer that need not be text. */
+  /** Like `call`, but returns the body as a `Blob`. */
   async blob(request, times, signal) {
     return this.#perform(request, times, signal, (response) => response.blob());
   }
-  /** An answer that goes on: only its beginning has to come in time. */
+  /** Opens a streaming response. The time limits apply only until its headers arrive. */
   async open(request, times, signal) {
     return this.#perform(request, times, signal, (response, abort, node) => {
       if (!response.body) {
@@ -885,14 +897,14 @@ var Quorate = class extends Store {
   #times;
   #nodes;
   #transport;
-  /** With `getJwt`, the app knows who its user is. What is stored may be of somebody else. */
+  /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
   #storage;
   #session;
-  /** Until the next sign-in or `resume()`. */
+  /** True from `signOut()` until the next sign-in or `resume()`. */
   #isSignedOut = false;
   #renewal;
   #prolonging;
-  /** The state after the newest write. */
+  /** The position of this client's newest write. */
   #written = "";
   constructor(options = {}) {
     super();
@@ -904,18 +916,18 @@ var Quorate = class extends Store {
     this.#nodes = new Nodes(nodes, random());
     this.#transport = new Transport(this.#nodes, random);
   }
-  /** Undefined: nobody is signed in. */
+  /** The current session, or `undefined` if there is none. */
   get session() {
     return this.#session;
   }
   get isSignedIn() {
     return this.#session !== void 0 || this.#options.token !== void 0;
   }
-  /** The URL of the node that answered last. */
+  /** The URL of the node that responded last. */
   get node() {
     return this.#nodes.preferred;
   }
-  /** Goes on with the session of `storage`, or signs in with `getJwt`. False: somebody has to sign in. */
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     this.#isSignedOut = false;
     this.#session ??= await this.#stored();
@@ -927,17 +939,17 @@ var Quorate = class extends Store {
     }
     return this.isSignedIn;
   }
-  /** Begins a session. One that there was goes on without this client. */
+  /** Starts a new session. A previous session stays valid, but this client stops using it. */
   async signIn(credentials) {
     this.#isSignedOut = false;
     return this.#signIn(credentials);
   }
-  /** Makes an account and signs in. Nodes permit it with `--sign-up open`. */
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
     await this.#send(this.#request("post", "/v1/users", { body: user }, void 0));
     return this.signIn({ user: user.user, password: user.password });
   }
-  /** Ends the session on all nodes. The client forgets it also when no node can be reached. */
+  /** Ends the session on all nodes. The client drops the session even if no node can be reached. */
   async signOut() {
     const token = this.#session?.token;
     this.#isSignedOut = true;
@@ -971,13 +983,13 @@ var Quorate = class extends Store {
   search(words, options = {}) {
     return search(this, words, options);
   }
-  /** @internal A call that moves a file. A node may be silent for `moreMs` longer than in other calls. */
+  /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method, path, input, transfer, moreMs) {
     const request = { ...this.#request(method, path, input, void 0), transfer };
     const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
     return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
   }
-  /** @internal The beginning of an endless answer. */
+  /** @internal Opens a streaming response. */
   openStream(path, signal) {
     return this.#signedIn((token) => this.#transport.open(this.#request("get", path, {}, token), this.#times, signal));
   }
@@ -1033,7 +1045,7 @@ var Quorate = class extends Store {
     };
     return withToken(request, token);
   }
-  /** Calls with the token, and again with a new one if that has ended and can be renewed. */
+  /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
   async #signedIn(call) {
     const session = this.#session;
     const token = session?.token ?? this.#options.token;
@@ -1047,7 +1059,7 @@ var Quorate = class extends Store {
       return call(this.#session?.token);
     }
   }
-  /** Whether there is a session after all, now that this token was refused. */
+  /** Returns whether a usable session exists after this token was refused, and renews the session if necessary. */
   async #hasSession(refused) {
     if (this.#session && this.#session.token !== refused) {
       return true;
@@ -1089,7 +1101,10 @@ var Quorate = class extends Store {
     }
     this.notify();
   }
-  /** Asks how long the session lasts: this machine's clock may be wrong. If it fails, the next 401 renews the session. */
+  /**
+   * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
+   * wrong. If that fails, the next 401 renews the session.
+   */
   #prolongInTime() {
     clearTimeout(this.#prolonging);
     const { getJwt } = this.#options;
@@ -1192,7 +1207,7 @@ var Outbox = class {
   constructor(room) {
     this.#room = room;
   }
-  /** Those that are not among these. */
+  /** Returns the outbox's messages that are not in `arrived`. */
   besides(arrived) {
     if (this.#messages.length === 0) {
       return this.#messages;
@@ -1200,10 +1215,10 @@ var Outbox = class {
     const keys = new Set(arrived.map(({ key }) => key));
     return this.#messages.filter(({ key }) => !keys.has(key));
   }
-  /** Resolves when the store has the message, or when it has failed. */
+  /** Queues a message. Resolves when it is stored or has failed. */
   add({ files, text = "", ...message }) {
     if (this.#messages.length >= WAITING_MAX) {
-      throw new RangeError(`${WAITING_MAX} messages wait already`);
+      throw new RangeError(`${WAITING_MAX} messages are already waiting to be sent`);
     }
     JSON.stringify([text, message]);
     const client_id = message.client_id ?? randomId();
@@ -1233,18 +1248,18 @@ var Outbox = class {
     void this.send();
     return settled2;
   }
-  /** The feed or a page has brought the message, perhaps before the answer to the request. */
+  /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
   arrived(message) {
     if (message.client_id !== void 0 && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
       this.#settle(message.client_id, stored(message, this.#room.me()));
     }
   }
-  /** Of messages up to this seq no event comes any more. */
+  /** Drops the sent messages up to this seq, because the feed will not deliver them. */
   forgetSent(lastSeq) {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
-  /** The room is over for this user. Nothing may be sent in the name of the next one. */
+  /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
   end() {
     this.#isOver = true;
     const waiting = this.#messages.find((one) => one.state === "pending");
@@ -1252,7 +1267,7 @@ var Outbox = class {
       this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
     }
   }
-  /** Sends all that waits, in its order. That includes what has failed for want of a node. */
+  /** Sends the pending messages in order, including those that failed because no node was reachable. */
   async send() {
     if (this.#messages.some(hasFoundNoNode)) {
       this.#set(this.#messages.map((one) => hasFoundNoNode(one) ? again(one) : one));
@@ -1281,7 +1296,9 @@ var Outbox = class {
     }
     this.#isSending = false;
   }
-  /** If no node could be reached, all that waits fails, or it would overtake this message when that is sent again. */
+  /**
+   * Marks the message as failed. If no node was reachable, all pending messages fail, so that none overtakes this one.
+   */
   #failed(message, error) {
     if (!this.#messages.some((one) => one.client_id === message.client_id)) {
       return;
@@ -1349,9 +1366,9 @@ var Receipts = class {
   #path;
   #changed;
   #all = /* @__PURE__ */ new Map();
-  /** The user has read up to here, … */
+  /** The seq up to which the user has read. */
   #toTell = 0;
-  /** … and the store knows it up to here. */
+  /** The read position that the cluster has confirmed. */
   #told = 0;
   #isTelling = false;
   isLoaded = false;
@@ -1363,7 +1380,7 @@ var Receipts = class {
   get all() {
     return this.#all;
   }
-  /** The first 500 members. Rooms of more than 100 tell nobody how that goes on. */
+  /** Loads the receipts of the first 500 members. Rooms with more than 100 members send no updates afterwards. */
   async load() {
     const { receipts } = await this.#quorate.get("/v1/rooms/{room}/receipts", {
       path: this.#path,
@@ -1374,7 +1391,7 @@ var Receipts = class {
       this.take(receipt);
     }
   }
-  /** Nobody ever reads back, so the order does not matter. */
+  /** Applies a receipt. Receipts only move forward, so their order does not matter. */
   take({ user, delivered, read: read2 }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
     if (delivered > before.delivered || read2 > before.read) {
@@ -1383,13 +1400,13 @@ var Receipts = class {
       this.#changed();
     }
   }
-  /** Who says something has read what is before it, and no event tells that. */
+  /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
   sent({ sender, seq, thread, kind }) {
     if (this.isLoaded && thread === void 0 && kind !== "system") {
       this.take({ user: sender, delivered: seq, read: seq });
     }
   }
-  /** The event was made before the store had heard how far the user has read. */
+  /** Returns whether the event predates the user's latest read position. */
   isOutdated(event) {
     return event.read < this.#toTell;
   }
@@ -1400,7 +1417,7 @@ var Receipts = class {
   end() {
     this.#toTell = this.#told;
   }
-  /** Tells the store what it does not know yet. After a failure the next connection of the feed calls this again. */
+  /** Sends the user's read position if it has advanced. After a failure, it is sent again when the feed reconnects. */
   async tell() {
     if (this.#isTelling) {
       return;
@@ -1469,12 +1486,12 @@ var Timeline = class {
   #changed;
   #messages = [];
   #loading;
-  /** Events that came while a page was on its way: the page may be older. */
+  /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
   #meanwhile = [];
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
-  /** `max`: when there would be more messages, those at the other end go, and can be loaded again. */
+  /** `max` is the maximum number of messages. Loading more evicts those at the opposite end. */
   constructor(me, max, changed) {
     this.#me = me;
     this.#max = max;
@@ -1491,12 +1508,12 @@ var Timeline = class {
     this.isLoaded = this.hasOlder = this.hasNewer = false;
     this.#changed();
   }
-  /** The feed has left something out: new messages do not join before the next page. */
+  /** Stops appending new messages until the next page is loaded, because the feed has missed events. */
   detach() {
     this.hasNewer = this.isLoaded;
     this.#changed();
   }
-  /** Loads one page at a time. `what` names the page: calls for the same one share it. */
+  /** Loads one page at a time. `what` identifies the page, so that concurrent calls for it share one request. */
   async load(what, join, ask) {
     while (this.#loading) {
       const { what: other, done: done2 } = this.#loading;
@@ -1597,7 +1614,7 @@ var Timeline = class {
 // ../sdk/typescript/src/thread.ts
 var PAGE = 100;
 var Thread = class extends Store {
-  /** The message that they answer. */
+  /** The seq of the message that started the thread. */
   seq;
   #context;
   #path;
@@ -1623,11 +1640,11 @@ var Thread = class extends Store {
       }
     );
   }
-  /** The message that began the thread, after `load()`. */
+  /** The message that started the thread, available after `load()`. */
   get root() {
     return this.#root;
   }
-  /** The loaded answers, oldest first, then those that are on their way. */
+  /** The loaded replies, oldest first, followed by those that are still being sent. */
   get messages() {
     const { messages } = this.#timeline;
     this.#messages ??= [...messages, ...this.#outbox.besides(messages)].filter(({ thread }) => thread === this.seq);
@@ -1642,7 +1659,7 @@ var Thread = class extends Store {
   get isLoading() {
     return this.#timeline.isLoading;
   }
-  /** Loads the first answers. */
+  /** Loads the first page of replies. */
   async load() {
     await this.#load("first", "replace", void 0);
   }
@@ -1651,14 +1668,14 @@ var Thread = class extends Store {
       await this.#load("newer", "after", this.#cursor);
     }
   }
-  /** As `Room.send`, into this thread. */
+  /** Sends a reply to this thread, like `Room.send`. */
   async send(message) {
     const answer = typeof message === "string" ? { text: message } : message;
     const sent = this.#outbox.add({ ...answer, thread: this.seq });
     this.#loadRest().catch(() => void 0);
     return sent;
   }
-  /** The user has seen all answers. */
+  /** Marks all replies as read. */
   async markRead() {
     if (this.#unread > 0) {
       this.#unread = 0;
@@ -1757,7 +1774,7 @@ var Typists = class {
 };
 var OwnTyping = class {
   #say;
-  /** Undefined: others do not think that the user is typing. */
+  /** When typing was last reported. `undefined` if the user is not shown as typing. */
   #saidAt;
   constructor(say) {
     this.#say = say;
@@ -1770,7 +1787,7 @@ var OwnTyping = class {
       this.#say(isTyping).catch(() => void 0);
     }
   }
-  /** A message ends it without a word. */
+  /** Resets the state without a request, because sending a message clears the indicator. */
   sent() {
     this.#saidAt = void 0;
   }
@@ -1834,12 +1851,12 @@ var Room = class extends Store {
   get unread() {
     return this.#summary.unread;
   }
-  /** How many of them mention the user; counted up to 100. */
+  /** How many unread messages mention the user, counted up to 100. */
   get mentions() {
     return this.#summary.mentions;
   }
   /**
-   * The loaded messages of the conversation, oldest first, then those that are on their way. Answers in threads are in
+   * The loaded messages, oldest first, followed by those that are still being sent. Thread replies are in
    * `thread(seq).messages`.
    */
   get messages() {
@@ -1849,18 +1866,18 @@ var Room = class extends Store {
     );
     return this.#messages;
   }
-  /** `loadOlder()` brings more. */
+  /** Whether `loadOlder()` can load more messages. */
   get hasOlder() {
     return this.#timeline.hasOlder;
   }
-  /** The messages end before the newest: `loadNewer()` brings more, `load()` returns to the newest. */
+  /** Whether there are messages after the loaded ones. `loadNewer()` loads more, and `load()` jumps to the newest. */
   get hasNewer() {
     return this.#timeline.hasNewer;
   }
   get isLoading() {
     return this.#timeline.isLoading;
   }
-  /** Others who are typing. */
+  /** The other users who are typing. */
   get typing() {
     return this.#typists.names;
   }
@@ -1872,7 +1889,10 @@ var Room = class extends Store {
   get pins() {
     return this.#pins ?? [];
   }
-  /** The other member of a direct room. The first use asks for it, and subscribers hear when it is there. */
+  /**
+   * The other member of a direct room. The first access starts loading it, and subscribers are notified when it
+   * arrives.
+   */
   get peer() {
     if (this.#summary.kind === "direct" && !this.#isPeerAsked) {
       this.#isPeerAsked = true;
@@ -1880,7 +1900,7 @@ var Room = class extends Store {
     }
     return this.#peer;
   }
-  /** Loads the newest messages, or those around one of them. */
+  /** Loads the newest messages, or the messages around the seq `around`. */
   async load({ around } = {}) {
     await this.#load(`around ${around}`, "replace", { around });
   }
@@ -1897,8 +1917,8 @@ var Room = class extends Store {
     }
   }
   /**
-   * Shows the message at once, and sends it after those before it. Resolves when the store has it or it has failed:
-   * then its `state` is "failed".
+   * Shows the message immediately, and sends it after the earlier ones. Resolves when it is stored, or with `state`
+   * "failed" when sending has failed.
    */
   async send(message) {
     this.#typing.sent();
@@ -1908,11 +1928,14 @@ var Room = class extends Store {
     }
     return sent;
   }
-  /** Call it at each key: others hear it every 3 s, and no more once the message is there. */
+  /**
+   * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
+   * message clears the indicator.
+   */
   setTyping(isTyping = true) {
     this.#typing.set(isTyping);
   }
-  /** The user has seen the messages up to this one, or all. Costs nothing where that is known already. */
+  /** Marks the messages up to `seq` as read, by default all. Sends no request if they are already marked. */
   markRead(seq = this.#summary.last_seq) {
     const summary = this.#summary;
     if (seq <= summary.read) {
@@ -1927,11 +1950,11 @@ var Room = class extends Store {
     const path = { room: this.name, seq };
     await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path, body: { text } });
   }
-  /** Removes the content of a message for good. */
+  /** Permanently removes the content of a message. */
   async redact(seq) {
     await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}", { path: { room: this.name, seq } });
   }
-  /** `key` is an emoji or a short word. */
+  /** Adds a reaction. `key` is an emoji or a short word. */
   async react(seq, key) {
     const path = { room: this.name, seq, key };
     await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
@@ -1958,7 +1981,7 @@ var Room = class extends Store {
   loadReceipts() {
     return this.#receipts.load();
   }
-  /** No notifications from this room, or again. */
+  /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true) {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
@@ -1966,7 +1989,7 @@ var Room = class extends Store {
     const path = { room: this.name, user: this.#context.me().user };
     await this.#context.quorate.delete("/v1/rooms/{room}/members/{user}", { path });
   }
-  /** The answers to a message that stand apart from the conversation. */
+  /** Returns the thread of replies to the message with this seq. */
   thread(seq) {
     const thread = this.#threads.get(seq) ?? new Thread(this.#context, this.name, this.#outbox, seq);
     this.#threads.delete(seq);
@@ -1983,12 +2006,12 @@ var Room = class extends Store {
     this.#timeline.forget();
     forgetUnwatched(this.#threads, 0);
   }
-  /** @internal The feed has a connection. */
+  /** @internal Resends unsent messages and receipts after the feed has connected. */
   connected() {
     void this.#outbox.send();
     void this.#receipts.tell();
   }
-  /** @internal The room as a new overview has it: the feed has left something out. */
+  /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
   async renew(summary) {
     this.#setSummary(summary);
     this.#outbox.forgetSent(summary.last_seq);
@@ -2005,19 +2028,19 @@ var Room = class extends Store {
     }
     await Promise.allSettled(again2);
   }
-  /** @internal A summary that may be newer than the feed's position. */
+  /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
   refresh(summary) {
     if (summary.last_seq >= this.#summary.last_seq) {
       this.#setSummary(summary);
     }
   }
-  /** @internal The room is over for the user. */
+  /** @internal Stops the room's activity, because the user has left it or the chat was closed. */
   end() {
     this.#outbox.end();
     this.#receipts.end();
     this.#typists.clear();
   }
-  /** @internal Takes in what the feed tells of this room. */
+  /** @internal Applies a feed event for this room. */
   take(event) {
     const me = this.#context.me();
     switch (event.event) {
@@ -2103,11 +2126,11 @@ var MEANWHILE_MAX2 = 1e3;
 var Rooms = class {
   #context;
   #roomContext;
-  /** The least active first: a Map keeps the order in which rooms were put in. */
+  /** The rooms in insertion order, least recently active first. */
   #rooms = /* @__PURE__ */ new Map();
-  /** Rooms with messages, the latest last. */
+  /** The rooms with messages in memory, least recently loaded first. */
   #loaded = /* @__PURE__ */ new Map();
-  /** Rooms that are being asked for, with what the feed tells of them meanwhile. */
+  /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
   #asked = /* @__PURE__ */ new Map();
   #list;
   #unread;
@@ -2147,11 +2170,11 @@ var Rooms = class {
   get(name) {
     return this.#rooms.get(name);
   }
-  /** From memory, or from the store. Rejects if the user is not in the room. */
+  /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name) {
     return this.#rooms.get(name) ?? this.#ask(name);
   }
-  /** The rooms of a new overview, the most active first. Those that were there before catch up by themselves. */
+  /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
   renew(summaries) {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -2180,7 +2203,7 @@ var Rooms = class {
     }
     this.#changed();
   }
-  /** Takes in what the feed tells of a room. */
+  /** Applies a feed event to its room. */
   take(event) {
     if (!("room" in event.data)) {
       return;
@@ -2313,14 +2336,14 @@ var WATCHED_MAX = 500;
 var WATCHED_LENGTH_MAX = 24e3;
 var PAUSE_MAX_MS3 = 1e4;
 var Chat = class extends Store {
-  /** For all that docs/API.md has beside. */
+  /** The underlying client, for all other calls of docs/API.md. */
   quorate;
   #changes = new Changes();
   #people;
   #rooms;
   #roomsMax;
   #listeners = /* @__PURE__ */ new Map();
-  /** The last message of each room that listeners have heard of: an event may come twice. */
+  /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
   #told = /* @__PURE__ */ new Map();
   #me = { user: "", id: -1, role: "user" };
   #invitations = [];
@@ -2328,7 +2351,7 @@ var Chat = class extends Store {
   #watched = [];
   #status = "closed";
   #feed;
-  /** Since the last connection. */
+  /** The number of failures since the last successful connection. */
   #failures = 0;
   #running = new AbortController();
   constructor(options = {}) {
@@ -2348,11 +2371,11 @@ var Chat = class extends Store {
   get status() {
     return this.#status;
   }
-  /** Who is signed in. */
+  /** The signed-in user. */
   get me() {
     return this.#me.id < 0 ? void 0 : this.#me;
   }
-  /** The user's rooms, those with the newest messages first. Another array whenever something in it has changed. */
+  /** The user's rooms, most recently active first. Returns a new array whenever any of them has changed. */
   get rooms() {
     return this.#rooms.list;
   }
@@ -2373,22 +2396,22 @@ var Chat = class extends Store {
   search(words, options) {
     return this.quorate.search(words, options);
   }
-  /** A room in memory. */
+  /** Returns the room if it is in memory. */
   room(name) {
     return this.#rooms.get(name);
   }
   /**
-   * The profile of a message's `sender_id`, or of a present name. Undefined until it is there: the first use asks for it,
-   * and subscribers hear when it has come or changed.
+   * Returns the profile for a message's `sender_id` or a current user name. The first call starts loading it and
+   * returns `undefined`. Subscribers are notified when the profile arrives or changes.
    */
   person(idOrName) {
     return this.#people.get(idOrName);
   }
-  /** Of somebody whom `watchPresence()` names. */
+  /** Returns the presence of a user that was passed to `watchPresence()`. */
   presence(user) {
     return this.#people.presence(user);
   }
-  /** Goes on with the session that `storage` has, or signs in with `getJwt`. False: somebody has to sign in. */
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     try {
       await this.#begin(() => this.quorate.resume());
@@ -2399,11 +2422,11 @@ var Chat = class extends Store {
     }
     return this.quorate.isSignedIn;
   }
-  /** Resolves when the rooms are there. */
+  /** Signs in, and resolves when the rooms are loaded. */
   async signIn(credentials) {
     await this.#begin(() => this.quorate.signIn(credentials));
   }
-  /** Makes an account and signs in. Nodes permit it with `--sign-up open`. */
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
     await this.#begin(() => this.quorate.signUp(user));
   }
@@ -2411,15 +2434,15 @@ var Chat = class extends Store {
     this.#end("signed-out");
     await this.quorate.signOut();
   }
-  /** Closes the connection and stays signed in: `resume()` goes on. */
+  /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
   close() {
     this.#end("closed");
   }
-  /** A room that the user is in, also if it is not in memory. */
+  /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name) {
     return this.#rooms.find(name);
   }
-  /** Joins a room that is open to the user. `create`: makes a public room if there is none. */
+  /** Joins a room that is open to the user. With `create`, creates a public room if it does not exist. */
   async join(name, { create = false } = {}) {
     const member = { path: { room: name, user: this.#me.user } };
     try {
@@ -2443,7 +2466,7 @@ var Chat = class extends Store {
     await this.quorate.post("/v1/rooms", { body: room });
     return this.open(room.room);
   }
-  /** The one direct room with somebody. */
+  /** Returns the direct room with this user, and creates it if necessary. */
   async direct(user) {
     const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
     return this.open(room);
@@ -2453,7 +2476,7 @@ var Chat = class extends Store {
     const path = { room, user: this.#me.user };
     await this.quorate.delete("/v1/rooms/{room}/invitations/{user}", { path });
   }
-  /** Whose presence the feed tells from now on: at most 500 people. */
+  /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users) {
     let length = 0;
     const watched = [...new Set(users)].sort().filter((user) => {
@@ -2466,7 +2489,10 @@ var Chat = class extends Store {
       this.#feed?.watch(this.#watched);
     }
   }
-  /** Calls the listener with the data of each event of this name, after the objects have changed. */
+  /**
+   * Calls the listener for each event with this name, after the event has been applied. Returns a function that removes
+   * the listener.
+   */
   on(event, listener) {
     const listeners = this.#listeners.get(event) ?? /* @__PURE__ */ new Set();
     const entry = { tell: listener };
@@ -2475,7 +2501,10 @@ var Chat = class extends Store {
       listeners.delete(entry);
     };
   }
-  /** Ends what was there, so that nothing of it happens in the name of the next user. Resolves when the overview is there. */
+  /**
+   * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
+   * overview is loaded.
+   */
   async #begin(signIn) {
     this.#end("connecting");
     const running = new AbortController();
@@ -2523,7 +2552,7 @@ var Chat = class extends Store {
       }
     }
   }
-  /** Asks for everything, and for the feed that goes on from there. */
+  /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
   async #overview(signal) {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
@@ -2595,7 +2624,7 @@ var Chat = class extends Store {
         this.#rooms.take(event);
     }
   }
-  /** The event does not say who invites. */
+  /** Reloads the invitations, because the event does not say who sent the invitation. */
   async #askForInvitations() {
     this.#invitationsAsked += 1;
     const asked = this.#invitationsAsked;
@@ -2642,9 +2671,9 @@ var CircuitBreaker = class {
   #options;
   #failures = 0;
   #cause;
-  /** Undefined: the circuit is closed. */
+  /** When the next trial call is allowed. `undefined` if the circuit is closed. */
   #openUntil;
-  /** Grows when the circuit opens or closes. A call that began before that says nothing about the present. */
+  /** Incremented when the circuit opens or closes, so that the results of calls started earlier are ignored. */
   #period = 0;
   constructor(options = {}) {
     const {
@@ -2658,7 +2687,7 @@ var CircuitBreaker = class {
     }
     this.#options = { failuresMax, openMs, isFailure, now };
   }
-  /** `half-open`: the next call is a trial. */
+  /** The state of the circuit. `half-open` means that the next call is a trial. */
   get state() {
     if (this.#openUntil === void 0) {
       return "closed";
@@ -2775,9 +2804,9 @@ function beatOptions(ttlMs) {
 var Heartbeat = class {
   #stopping = new AbortController();
   #ended;
-  /** Ends the pause before the next beat. */
+  /** Aborted to cut short the pause before the next heartbeat. */
   #hurry = new AbortController();
-  /** `sentAt`: when the last beat was sent, by `performance.now()`. */
+  /** `sentAt` is the `performance.now()` time at which the last heartbeat was sent. */
   constructor(ttlMs, sentAt, beat, failed) {
     const { signal } = this.#stopping;
     const run = async () => {
@@ -2799,11 +2828,11 @@ var Heartbeat = class {
     };
     this.#ended = run();
   }
-  /** Sends the next beat without its pause. */
+  /** Sends the next heartbeat immediately. */
   hurry() {
     this.#hurry.abort();
   }
-  /** Resolves when no beat is on its way. One that arrived after a removal would undo it. */
+  /** Stops, and resolves when no heartbeat is in flight. A heartbeat that arrived after a removal would undo it. */
   stop() {
     this.#stopping.abort();
     this.hurry();
@@ -2822,9 +2851,9 @@ function lockLost(detail) {
 var Guard = class {
   /** The fencing token: each later grant has a larger one. */
   token;
-  /** `If-Lock`: a write with these headers is refused once the grant is over. */
+  /** The `If-Lock` header. A write that carries it is refused once the grant has ended. */
   headers;
-  /** Aborts with `lock_lost` before somebody else can get the grant by expiry, when a renewal is refused, and on release. */
+  /** Aborts with `lock_lost` shortly before the grant could expire, when a renewal is refused, and on release. */
   signal;
   #grant;
   #over = new AbortController();
@@ -2853,19 +2882,22 @@ var Guard = class {
       }
     });
   }
-  /** Looks at the clock, so it is also right after code that kept timers from running. */
+  /** Whether the grant is still held. It reads the clock, so it is correct even if blocking code delayed the timers. */
   get isHeld() {
     if (performance.now() >= this.#certainUntil) {
       this.#expire();
     }
     return !this.signal.aborted;
   }
-  /** Gives the grant back. It is no error if it was lost. If no node answers, this throws, and the ttl ends the grant. */
+  /**
+   * Releases the grant, and succeeds even if it was already lost. Throws if no node responds; the grant then expires
+   * after its ttl.
+   */
   release(options = {}) {
     this.#released ??= this.#release(options);
     return this.#released;
   }
-  /** @internal Renews at once, to learn whether the grant is over. */
+  /** @internal Renews immediately, to find out whether the grant has ended. */
   check() {
     this.#heartbeat.hurry();
   }
@@ -3018,23 +3050,23 @@ var Deadline = class _Deadline {
     }
     this.#endsAt = performance.now() + ms;
   }
-  /** The deadline of a request that you serve: the value of its `Request-Timeout-Ms`, but no more than `maxMs`. */
+  /** Creates the deadline for an incoming request from its `Request-Timeout-Ms` header, capped at `maxMs`. */
   static from(header2, maxMs) {
     return new _Deadline(typeof header2 === "string" && /^\d+$/.test(header2) ? Math.min(Number(header2), maxMs) : maxMs);
   }
   get leftMs() {
     return Math.max(Math.floor(this.#endsAt - performance.now()), 0);
   }
-  /** For calls of this client. One that runs out of time says whether it may have been applied. */
+  /** Options for calls of this client. A call that times out reports whether it may have been applied. */
   get options() {
     return { deadlineMs: this.leftMs };
   }
-  /** For `fetch` and all else. Aborts with a `TimeoutError`. */
+  /** A signal for `fetch` and other APIs. It aborts with a `TimeoutError` at the deadline. */
   get signal() {
     this.#signal ??= this.leftMs > 0 ? AbortSignal.timeout(this.leftMs) : AbortSignal.abort(new DOMException("the deadline has passed", "TimeoutError"));
     return this.#signal;
   }
-  /** Tells another service how much time is left. */
+  /** Headers that pass the remaining time on to another service. */
   get headers() {
     return { "request-timeout-ms": String(Math.min(Math.max(this.leftMs, 1), HEADER_MS_MAX)) };
   }
@@ -3050,15 +3082,15 @@ var Consumer = class {
   #path;
   #handler;
   #options;
-  /** The last work of each room. A late handler may still run when its room is delivered again. */
+  /** The last queued task of each room. A slow handler may still be running when its room is delivered again. */
   #rooms = /* @__PURE__ */ new Map();
-  /** Deliveries that are taken and not yet settled. */
+  /** The number of deliveries that have been received but not yet acknowledged or given back. */
   #held = 0;
   #whenSettled;
-  /** The ids that the next `ack` carries. They are gathered while the one before it is on its way. */
+  /** The ids for the next `ack`. They are collected while the previous `ack` is in flight. */
   #gathered = [];
   #acknowledged = Promise.resolve();
-  /** The member stops, and an `ack` has reached no node. It sends no later one. */
+  /** True once an `ack` has failed to reach any node during shutdown. No later `ack` is sent. */
   #hasGivenUp = false;
   constructor(quorate, group, handler, options) {
     this.#quorate = quorate;
@@ -3151,7 +3183,7 @@ var Consumer = class {
       }
     }).catch(this.#report);
   }
-  /** Nodes take the later deliveries of its room back with it. */
+  /** Sends a `nack`. The nodes also take back the later deliveries of the same room. */
   async #giveBack(delivery, error) {
     const delayMs = this.#options.delayMs?.(delivery, error) ?? Math.min(100 * 2 ** (delivery.attempt - 1), 6e4);
     const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
@@ -3191,7 +3223,10 @@ var Group = class {
     this.#quorate = quorate;
     this.#path = { group };
   }
-  /** Makes the group, or replaces its settings. `position` moves it, so leave that out where members start. */
+  /**
+   * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because it moves the
+   * group.
+   */
   set(settings = {}, options = {}) {
     return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });
   }
@@ -3202,20 +3237,21 @@ var Group = class {
     await this.#quorate.delete("/v1/consumers/{group}", { ...options, path: this.#path });
   }
   /**
-   * Works as a member. Rooms are handled side by side, and the changes of each room one after the other. Resolves when
-   * the signal has aborted and all that was taken is handled. Throws when nodes refuse, as for a deleted group.
+   * Consumes changes as a member of the group. Rooms are handled concurrently, and the changes of each room in order.
+   * Resolves once the signal has aborted and all received changes are handled. Throws if the nodes refuse a request,
+   * for example because the group was deleted.
    */
   consume(handler, options = {}) {
     return new Consumer(this.#quorate, this.#path.group, handler, options).run();
   }
-  /** The changes that failed too often. */
+  /** Lists the dead letters: changes that failed too many times. */
   dead(options = {}) {
     return entries(
       (query) => this.#quorate.get("/v1/consumers/{group}/dead", { ...options, path: this.#path, query }),
       ({ dead }) => dead
     );
   }
-  /** Delivers dead letters again: those at these positions, or the oldest. */
+  /** Redelivers the dead letters at these positions, or the oldest ones if no positions are given. */
   requeue(positions, options = {}) {
     const input = { ...options, path: this.#path, body: { positions } };
     return this.#quorate.post("/v1/consumers/{group}/dead/requeue", input);
@@ -3231,7 +3267,7 @@ var Hook = class {
     this.#quorate = quorate;
     this.#path = { hook };
   }
-  /** Makes the hook, or replaces its settings and resumes it. Only this answer has the `secret`. */
+  /** Creates the hook, or replaces its settings and resumes it. Only this response contains the `secret`. */
   set(settings, options = {}) {
     return this.#quorate.put("/v1/hooks/{hook}", { ...options, path: this.#path, body: settings });
   }
@@ -3316,7 +3352,7 @@ var Records = class {
     this.#quorate = quorate;
     this.#collection = collection;
   }
-  /** Undefined: there is none. */
+  /** Returns the record, or `undefined` if it does not exist. */
   async get(key, options = {}) {
     try {
       return await this.#quorate.get(RECORD, { ...options, path: this.#path(key) });
@@ -3334,7 +3370,9 @@ var Records = class {
   async delete(key, options = {}) {
     await this.#quorate.delete(RECORD, { ...guardedBy(options), path: this.#path(key) });
   }
-  /** Reads, changes and writes, and begins again if somebody else wrote in between. So `change` may be called often. */
+  /**
+   * Reads the record, applies `change` and writes the result. Retries on a conflict, so `change` may run many times.
+   */
   async update(key, change, options = {}) {
     const { signal, deadlineMs = UPDATE_MS_MAX } = options;
     const deadline = new Deadline(deadlineMs);
@@ -3352,7 +3390,7 @@ var Records = class {
       }
     }
   }
-  /** By key. Each page of up to 500 is one consistent state. */
+  /** Lists the records in key order. Each page of up to 500 records is read from one consistent state. */
   list({ prefix, ...options } = {}) {
     const path = { collection: this.#collection };
     return entries(
@@ -3360,16 +3398,16 @@ var Records = class {
       ({ records }) => records
     );
   }
-  /** For a transaction: the record is still as `get` gave it. With `undefined`: there is none. */
+  /** Returns a transaction condition: the record is still as `get` returned it, or is absent if given `undefined`. */
   unchanged(key, record) {
     const path = pathOf(RECORD, this.#path(key));
     return record ? { path, rev: record.rev } : { path, absent: true };
   }
-  /** For a transaction. */
+  /** Returns a transaction operation that writes the record. */
   toPut(key, value, { ttlMs } = {}) {
     return operation("put", RECORD, { path: this.#path(key), body: { value, ttl_ms: ttlMs } });
   }
-  /** For a transaction. */
+  /** Returns a transaction operation that deletes the record. */
   toDelete(key) {
     return operation("delete", RECORD, { path: this.#path(key) });
   }
@@ -3389,7 +3427,7 @@ var Registration = class _Registration {
   #path;
   #heartbeat;
   #body;
-  /** Requests go one at a time, so that an older state does not overtake a newer one. */
+  /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
   #last = Promise.resolve();
   #isClosed = false;
   /** @internal */
@@ -3410,14 +3448,14 @@ var Registration = class _Registration {
     };
     this.#heartbeat = new Heartbeat(body.ttl_ms, sentAt, (options) => this.#send({}, options), failed);
   }
-  /** Changes `health`, `address` or `attributes`. If this throws, heartbeats keep the former state. */
+  /** Changes `health`, `address` or `attributes`. If this throws, heartbeats keep sending the previous state. */
   async update(change, options = {}) {
     if (this.#isClosed) {
       throw new TypeError("the registration is closed");
     }
     await this.#send(change, { ...options, withoutKey: true });
   }
-  /** Removes the instance. If no node answers, this throws, and the ttl removes it. */
+  /** Removes the instance. Throws if no node responds; the instance then expires after its ttl. */
   async close(options = {}) {
     this.#isClosed = true;
     await this.#heartbeat.stop();
@@ -3469,12 +3507,12 @@ async function* watchService(quorate, service, signal) {
 
 // ../sdk/typescript/src/bus/bus.ts
 var Bus = class {
-  /** For all other calls. */
+  /** The underlying client, for all other API calls. */
   quorate;
   constructor(quorate) {
     this.quorate = quorate instanceof Quorate ? quorate : new Quorate(quorate);
   }
-  /** Every change after a position, in order. Throws `position_expired` if they are no longer kept. */
+  /** Yields every change after a position, in order. Throws `position_expired` if the position is too old. */
   changes(options = {}) {
     return changes(this.quorate, options);
   }
@@ -3484,40 +3522,40 @@ var Bus = class {
   hook(name) {
     return new Hook(this.quorate, name);
   }
-  /** Takes the lock and keeps it until `release()`. Throws `lock_held` when the wait is over. */
+  /** Acquires the lock and renews it until `release()`. Throws `lock_held` if the wait times out. */
   lock(name, options = {}) {
     return acquire(this.quorate, name, options);
   }
-  /** The lock now and after each change. States in between may be left out. */
+  /** Yields the lock's state now and after each change. Intermediate states may be skipped. */
   watchLock(name, { signal } = {}) {
     return watchLock(this.quorate, name, signal);
   }
-  /** Stands as a candidate, and resolves when it leads. It leads until `release()`. */
+  /** Joins the election and resolves when this candidate becomes the leader. It leads until `release()`. */
   campaign(election, options = {}) {
     return campaign(this.quorate, election, options);
   }
-  /** The election now and after each change. States in between may be left out. */
+  /** Yields the election's state now and after each change. Intermediate states may be skipped. */
   watchElection(election, { signal } = {}) {
     return watchElection(this.quorate, election, signal);
   }
-  /** Announces an instance, and sends its heartbeats until `close()`. */
+  /** Registers a service instance and sends its heartbeats until `close()`. */
   register(service, instance, state, options = {}) {
     return Registration.begin(this.quorate, { service, instance }, state, options);
   }
-  /** The healthy instances. */
+  /** Returns the healthy instances of a service. */
   async discover(service, options = {}) {
     const input = { ...options, path: { service }, query: { healthy: "true" } };
     return (await this.quorate.get("/v1/services/{service}", input)).instances;
   }
-  /** The healthy instances now and after each change. */
+  /** Yields the healthy instances now and after each change. */
   watchService(service, { signal } = {}) {
     return watchService(this.quorate, service, signal);
   }
-  /** `T` is what you keep in the collection. Nothing checks it at run time. */
+  /** Returns a collection of records. `T` is the type of its values, which is not checked at run time. */
   records(collection) {
     return new Records(this.quorate, collection);
   }
-  /** Applies `then` if all conditions hold, otherwise `else`: all of its operations or none. */
+  /** Applies the `then` operations if all conditions hold, otherwise the `else` operations. The branch is atomic. */
   txn(transaction, options = {}) {
     return this.quorate.post("/v1/txn", { ...options, body: transaction });
   }
@@ -3536,7 +3574,7 @@ async function verifyWebhook(secret, headers, body, { toleranceMs = 3e5 } = {}) 
   const id = header(headers, "webhook-id");
   const timestamp = header(headers, "webhook-timestamp");
   if (!/^\d+$/.test(timestamp) || !(Math.abs(Date.now() - Number(timestamp) * 1e3) <= toleranceMs)) {
-    throw new WebhookError("webhook-timestamp is not the present time");
+    throw new WebhookError("webhook-timestamp is invalid or too far from the current time");
   }
   const content = bytesOf(body);
   const signed = await new Blob([`${id}.${timestamp}.`, content]).arrayBuffer();

@@ -38,7 +38,7 @@ function show({ room, title = room, seq, thread, sender, text, reason }) {
     // A message without text has files.
     body: text || "📎",
     icon: "icon.svg",
-    // The newest message of a room takes the place of the one before.
+    // With the room as its tag, a notification replaces the previous one from that room.
     tag: room,
     renotify: true,
     data: hrefOf({ page: "room", room, side: thread, at: seq })

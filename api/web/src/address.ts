@@ -1,13 +1,13 @@
-// What is open stands in the address, so that a reload, the back button and a link lead there.
+// Converts between routes and URL fragments. The URL holds the open view, so reloads, links and the back button work.
 
-/** Beside a conversation: its people, its threads, or one of them. */
+/** The side panel of a conversation: the member list, the thread list, or the thread with this seq. */
 export type Side = "people" | "threads" | number;
 
 export type Route =
   | { page: "home" }
   | { page: "cluster" }
   | { page: "search"; question?: Record<string, string> }
-  /** `at` is a message to show: in the thread if `side` is one, else in the conversation. */
+  /** `at` is the seq of a message to scroll to: in the thread if `side` is a thread, otherwise in the conversation. */
   | { page: "room"; room: string; side?: Side | undefined; at?: number | undefined };
 
 export function hrefOf(route: Route): string {

@@ -33,13 +33,13 @@ export function App(): VNode {
 
   useEffect(() => {
     if (isIn) {
-      // For the sign-in that comes after it.
+      // Prepare the notice that the sign-in form shows after this session ends.
       setProblem(t.signedOut);
     }
   }, [isIn]);
 
   return (
-    // In another language everything is drawn anew.
+    // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
       {isIn ? <Main /> : isResuming ? <p class="hint">{t.connecting}</p> : <SignIn notice={problem} />}
       <Overlay />
@@ -90,7 +90,7 @@ function Main(): VNode {
   );
 }
 
-/** Those that work everywhere. What has the focus takes its own first. */
+/** Handles the global keyboard shortcuts, unless the focused element has already handled the key. */
 function shortcut(event: KeyboardEvent, route: Route): void {
   const { key, altKey, ctrlKey, metaKey, target } = event;
   if (event.defaultPrevented || isComposing(event) || document.querySelector("dialog[open]")) {

@@ -1,10 +1,10 @@
-// Lists whose items share one tab stop: arrow keys, Home and End move between the elements with `data-item`.
+// Keyboard navigation for lists with one tab stop. Arrow keys, Home and End move between the `data-item` elements.
 
 import type { TargetedFocusEvent, TargetedKeyboardEvent } from "preact";
 
 const ITEMS = "[data-item]";
 
-/** `columns`: of a grid, in which left and right move too. */
+/** Moves the focus for a key press. For a grid, pass `columns`, which also enables the left and right arrows. */
 export function moveWithin(event: TargetedKeyboardEvent<HTMLElement>, columns = 0): void {
   const target = event.target as HTMLElement;
   const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
@@ -27,7 +27,7 @@ export function moveWithin(event: TargetedKeyboardEvent<HTMLElement>, columns = 
   }
 }
 
-/** Tab comes back to the item that had the focus last. */
+/** Makes the focused item the list's tab stop, so that Tab returns to it. */
 export function keepStop(event: TargetedFocusEvent<HTMLElement>): void {
   const target = event.target as HTMLElement;
   for (const item of event.currentTarget.querySelectorAll<HTMLElement>(ITEMS)) {

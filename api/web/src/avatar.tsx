@@ -4,7 +4,7 @@ import { chat, nameOf, titleOf } from "./chat.js";
 import { Thumbnail } from "./files/thumbnail.js";
 import { t } from "./texts.js";
 
-/** Neighbouring numbers get colours that are far apart. */
+/** The hue step per id, which gives consecutive ids very different colours. */
 const GOLDEN_ANGLE = 137.5;
 
 function initials(name: string): string {
@@ -24,7 +24,7 @@ interface Face {
   avatar?: string | undefined;
 }
 
-/** An uploaded picture, or initials in a colour made of the id. The page loads no pictures from elsewhere. */
+/** Shows an uploaded picture, or initials on a colour derived from the id. External picture URLs are never loaded. */
 function Face({ id, name, isRoom = false, avatar }: Face): VNode {
   return (
     <span class={isRoom ? "face is-room" : "face"} style={{ "--hue": String((id * GOLDEN_ANGLE) % 360) }} aria-hidden>
@@ -59,7 +59,7 @@ export function Presence({ user }: { user: string }): VNode {
   return <span class={`presence is-${state}`} role="img" aria-label={t[state]} title={t[state]} />;
 }
 
-/** With the name that nobody else has, where the display name is another. */
+/** Shows the display name, followed by the unique user name if the two differ. */
 export function PersonName({ user }: { user: string }): VNode {
   const name = nameOf(user, user);
   return (

@@ -3,14 +3,15 @@ import { onDevice } from "./storage.js";
 import { t } from "./texts.js";
 
 /**
- * Behind a TLS proxy only the proxy is asked, unless the nodes have certificates themselves. Their plain addresses are
- * not meant for browsers there: on the user's machine, another program may listen at them, and would get the token.
+ * The URLs of all nodes. Only those with the page's own protocol are used, so a page behind a TLS proxy ignores plain
+ * HTTP nodes. Their addresses are not meant for browsers: another program on the user's machine could listen there and
+ * receive the token.
  */
 const named = document.querySelector<HTMLMetaElement>('meta[name="quorate-nodes"]')?.content ?? "";
 const otherNodes = named.split(" ").filter((url) => url.startsWith(`${location.protocol}//`));
 export const asksNodes = otherNodes.length > 0;
 
-/** The node that has served the page comes first: browsers ask all others before each new path whether they may. */
+/** Makes the client start with the node that served the page. Other nodes need a CORS preflight for each new path. */
 let isFirst = true;
 function random(): number {
   const chance = isFirst ? 0 : Math.random();
@@ -21,12 +22,12 @@ function random(): number {
 export const chat = new Chat({
   nodes: [location.origin, ...otherNodes],
   storage: onDevice,
-  // All of them are drawn. Others come back when somebody scrolls there.
+  // All loaded messages are rendered, so keep few. The others are loaded again on scrolling.
   messagesMax: 300,
   random,
 });
 
-/** What went wrong, in the user's language where the code says enough. */
+/** Returns an error message, translated if there is a text for the error's code. */
 export function explain(error: unknown): string {
   if (error instanceof QuorateError) {
     return t.errors[error.code] ?? t.failed(error.detail);
@@ -34,12 +35,12 @@ export function explain(error: unknown): string {
   return t.failed(String(error));
 }
 
-/** What others call somebody. `fallback`: until the profile has come, and where there is none any more. */
+/** Returns a user's display name, or `fallback` if the profile is still loading or does not exist. */
 export function nameOf(who: number | string | undefined, fallback: string): string {
   return (who === undefined ? undefined : chat.person(who)?.display_name) ?? fallback;
 }
 
-/** A direct room is called like the other person. */
+/** Returns the room's title. A direct room is named after the other user. */
 export function titleOf(room: Room): string {
   return room.peer === undefined ? room.title : nameOf(room.peer, room.peer);
 }
@@ -49,14 +50,14 @@ export function moderates(room: Room): boolean {
   return room.summary.role !== "member";
 }
 
-/** Those whom the page has shown last come first. */
+/** The users whose presence is watched, most recently shown first. */
 let watched: readonly string[] = [];
 const WATCHED_MAX = 500;
-/** The feed begins anew for others, so names are gathered first. */
+/** Changes to the watched users are batched for this long, because each change reconnects the feed. */
 const GATHER_MS = 300;
 let gathering: ReturnType<typeof setTimeout> | undefined;
 
-/** From now on the page shows whether these people are there. */
+/** Adds these users to those whose presence the page shows. */
 export function watchPresence(users: readonly string[]): void {
   watched = [...new Set([...users, ...watched])].slice(0, WATCHED_MAX);
   clearTimeout(gathering);

@@ -20,12 +20,12 @@ async function metricsOf({ id, client_url }: Cluster["nodes"][number]): Promise<
     const answer = await fetch(`${client_url}/metrics`, { signal, cache: "no-store", credentials: "omit" });
     return answer.ok ? [[id, new Metrics(await answer.text())]] : [];
   } catch {
-    // It is down, or does not answer pages of other origins. Its row says so.
+    // The node is down or refuses cross-origin requests. Its metrics are shown as missing.
     return [];
   }
 }
 
-/** Asks all nodes every second, for as long as somebody looks. */
+/** Polls all nodes every second while the component is mounted. */
 function useCluster(): { watched: Watched | undefined; problem: string } {
   const [watched, setWatched] = useState<Watched | undefined>(undefined);
   const [problem, setProblem] = useState("");

@@ -13,15 +13,15 @@ import { t } from "./texts.js";
 import { callAt, mentionsIn } from "./words.js";
 
 const SUGGESTED_MAX = 6;
-/** Calls everybody in the room. */
+/** The name that mentions everybody in the room. */
 const EVERYBODY = "room";
 
 interface Properties {
-  /** Room and thread: each has a draft of its own. */
+  /** Identifies the room or thread. Each has its own draft. */
   place: string;
   label: string;
   members: readonly Member[];
-  /** Moderators and owners. */
+  /** Whether the user may mention the whole room, as moderators and owners can. */
   mayCallAll: boolean;
   send: (message: Draft) => void;
   type: (isTyping: boolean) => void;
@@ -34,7 +34,7 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
   const [text, setText] = useState(inTab?.getItem(draft) ?? "");
   const [caret, setCaret] = useState(0);
   const [chosen, setChosen] = useState(0);
-  /** Where Escape has closed the suggestions. */
+  /** The text offset of the mention whose suggestions were dismissed. */
   const [refused, setRefused] = useState(-1);
   const attachments = useAttachments(place);
 
@@ -100,7 +100,7 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
     setCaret(field.current?.selectionStart ?? 0);
   };
 
-  // After the text has been drawn: the caret belongs behind the completed name, and the field is as high as the text.
+  // After rendering, move the caret behind a completed name and resize the field to fit the text.
   useLayoutEffect(() => {
     const element = field.current;
     fit(element);
@@ -126,7 +126,7 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
               id={`${id}-${index}`}
               role="option"
               aria-selected={index === chosen}
-              // The field keeps the focus.
+              // Prevent the default, so that the text field keeps the focus.
               onMouseDown={(event) => {
                 event.preventDefault();
                 complete(name);
@@ -182,7 +182,7 @@ export function Composer({ place, label, members, mayCallAll, send, type, editLa
   );
 }
 
-/** Those whose name or display name begins so, then those in whose it stands. */
+/** Returns the users whose user name or display name contains the typed text, prefix matches first. */
 function suggest(typed: string, names: readonly string[]): readonly string[] {
   const needle = typed.toLowerCase();
   const places = names.flatMap((name) => {

@@ -1,6 +1,6 @@
 const noHover = matchMedia("(hover: none)");
 
-/** Fingers instead of a mouse; the keyboard covers half of the page. */
+/** Returns whether the device has a touch screen instead of a mouse. Its keyboard covers half of the page. */
 export function isTouched(): boolean {
   return noHover.matches;
 }

@@ -4,7 +4,7 @@ import { Icon } from "./icons.js";
 import { Live, useStore } from "./live.js";
 import { t } from "./texts.js";
 
-/** What is open over the page. */
+/** The open dialog, if any. */
 const shown = new Live<VNode | undefined>(undefined);
 
 export function open(dialog: VNode): void {
@@ -25,7 +25,7 @@ interface Properties {
   children: ComponentChildren;
 }
 
-/** The browser keeps the focus inside, closes it with Escape, and gives the focus back. */
+/** A modal dialog. The browser traps the focus in it, closes it on Escape, and restores the focus afterwards. */
 export function Dialog({ title, children }: Properties): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
@@ -41,7 +41,7 @@ export function Dialog({ title, children }: Properties): VNode {
         event.preventDefault();
         close();
       }}
-      // A click on the dialog itself is one beside its content.
+      // A click whose target is the dialog element itself is a click on the backdrop.
       onClick={(event) => {
         if (event.target === dialog.current) {
           close();
@@ -67,7 +67,7 @@ interface Question {
   act: () => void;
 }
 
-/** Before something that cannot be taken back. */
+/** Asks for confirmation before an action that cannot be undone. */
 export function Confirm({ question, yes, act }: Question): VNode {
   return (
     <Dialog title={question}>

@@ -5,22 +5,22 @@ import { fit, isComposing, isSubmit } from "./text-field.js";
 
 interface Properties {
   text: string;
-  /** False: it has failed, and the text is still needed. */
+  /** Saves the text. Resolves to false if saving failed, so that the editor stays open. */
   save: (text: string) => Promise<boolean>;
   close: () => void;
 }
 
-/** Changes a message where it stands. */
+/** Edits a message in place. */
 export function Editor({ text, save, close }: Properties): VNode {
   const field = useRef<HTMLTextAreaElement>(null);
   useLayoutEffect(() => {
-    // From the field for new messages, or from a button that is gone meanwhile.
+    // The element to focus afterwards: the composer if it had the focus, otherwise the edited message.
     const before = document.activeElement?.closest("textarea") ?? field.current?.closest<HTMLElement>("[data-item]");
     fit(field.current);
     field.current?.focus();
     field.current?.setSelectionRange(text.length, text.length);
     return () => {
-      // Saving may have taken so long that the user writes elsewhere.
+      // Restore the focus only if it is still in the editor. The user may have moved on during a slow save.
       if (field.current?.form?.contains(document.activeElement)) {
         before?.focus();
       }

@@ -10,10 +10,10 @@ import { RoomLink } from "./room-link.js";
 import { isComposing } from "./text-field.js";
 import { t } from "./texts.js";
 
-/** Nodes are asked when somebody stops typing for so long. */
+/** The search starts once the user has stopped typing for this long. */
 const PAUSE_MS = 200;
 const FOUND_MAX = 20;
-/** A page may be empty although others follow: a search looks through so many rooms at most. */
+/** The maximum number of pages to request. Nodes scan a limited number of rooms per page, so a page may be empty. */
 const PAGES_MAX = 20;
 
 interface Found {
@@ -21,11 +21,11 @@ interface Found {
   readonly people: readonly User[];
 }
 
-/** Rooms that the user could join, and who has exactly this name. */
+/** Finds rooms that the user could join, and the user with exactly this name. */
 async function find(text: string, signal: AbortSignal): Promise<Found> {
   const rooms: RoomInfo[] = [];
   const named = text === "" ? undefined : chat.quorate.get("/v1/users", { query: { name: [text] }, signal });
-  // A text that can be no name finds nobody.
+  // Text that is not a valid user name causes an error. Treat that as no match.
   const people = named?.then(({ users }) => users).catch(() => []);
   let cursor: string | undefined;
   for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {
@@ -45,7 +45,7 @@ interface Properties {
   setIsOpen: (isOpen: boolean) => void;
 }
 
-/** One field for the user's rooms, for rooms to join, and for people. */
+/** A search field that finds the user's rooms, rooms to join, and people. */
 export function Find({ isOpen, setIsOpen }: Properties): VNode {
   const field = useRef<HTMLInputElement>(null);
   const [text, setText] = useState("");
@@ -79,7 +79,7 @@ export function Find({ isOpen, setIsOpen }: Properties): VNode {
     setIsOpen(false);
   };
   const leave = ({ currentTarget, relatedTarget }: TargetedFocusEvent<HTMLElement>) => {
-    // Also when the window loses the focus: then nothing else has it.
+    // `relatedTarget` is null when the whole window loses the focus. Stay open in that case.
     if (wanted === "" && relatedTarget instanceof Node && !currentTarget.contains(relatedTarget)) {
       close();
     }

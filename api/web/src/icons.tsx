@@ -22,7 +22,7 @@ const paths = {
   muted: "M4 4l16 16M6 16h9M18 16c-2-2-2-4-2-6a4 4 0 0 0-6-3.5M8 9c0 3 0 5-2 7M10 19c1 1.5 3 1.5 4 0",
 } as const;
 
-/** Only for the eye: what it stands for is said beside it. */
+/** A decorative icon, hidden from screen readers. The surrounding element must provide the label. */
 export function Icon({ name }: { name: keyof typeof paths }): VNode {
   return (
     <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">

@@ -5,7 +5,7 @@ import { attempt, say } from "./notices.js";
 import { go } from "./route.js";
 import { t } from "./texts.js";
 
-/** Invites somebody, and says what came of it. */
+/** Invites a user and shows a notice with the result. */
 export async function invite(room: string, user: string): Promise<void> {
   try {
     await chat.quorate.put("/v1/rooms/{room}/invitations/{user}", { path: { room, user } });

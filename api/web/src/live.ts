@@ -5,7 +5,7 @@ interface Changing {
   readonly subscribe: (listener: () => void) => () => void;
 }
 
-/** Draws the component again whenever the store has changed. */
+/** Renders the component again whenever the store changes. */
 export function useStore(store: Changing | undefined): void {
   const [, changed] = useReducer<number, undefined>((count) => count + 1, 0);
   useLayoutEffect(
@@ -17,7 +17,7 @@ export function useStore(store: Changing | undefined): void {
   );
 }
 
-/** One value that components follow. */
+/** An observable value that components can subscribe to. */
 export class Live<T> {
   #value: T;
   readonly #listeners = new Set<() => void>();
@@ -49,7 +49,7 @@ export class Live<T> {
   };
 }
 
-/** Draws the component again only when one of its properties has changed: a conversation has hundreds of messages. */
+/** Renders the component again only when a property has changed. A conversation has hundreds of messages. */
 export function memo<P extends object>(component: FunctionComponent<P>): FunctionComponent<P> {
   class Memo extends Component<P> {
     override shouldComponentUpdate(next: Readonly<P>): boolean {

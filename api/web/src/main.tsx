@@ -1,8 +1,8 @@
-// The page that every node serves. Start reading at `App`.
+// The entry point of the chat page that every node serves. Start reading at `App`.
 //
-// It is drawn with Preact: a conversation changes in many places at once, and Preact changes only these, so that focus,
-// selection and scrolling stay. What people have written reaches the page only as text nodes. It is small and kept well,
-// and works as the examples of the client do.
+// The page uses Preact, which is small and well maintained. Preact updates only the changed parts of a conversation,
+// which preserves focus, selection and scroll position, and it inserts user content only as text nodes. It also matches
+// the React examples in the client's documentation.
 
 import { render } from "preact";
 import { App } from "./app.js";

@@ -7,10 +7,10 @@ export interface Member {
   readonly role: Role;
 }
 
-/** A room may have more; these are the first by name. */
+/** The maximum number of members to load. In a larger room, these are the first by name. */
 export const MEMBERS_MAX = 500;
 
-/** Who is in a room, kept up to date. */
+/** Returns the members of a room and keeps them up to date. */
 export function useMembers(room: string): readonly Member[] {
   const [members, setMembers] = useState<readonly Member[]>([]);
   useEffect(() => {
@@ -21,7 +21,7 @@ export function useMembers(room: string): readonly Member[] {
       .then((answer) => {
         setMembers(answer.members);
       })
-      // The conversation says what is wrong.
+      // Ignore the error, because the conversation already shows that loading failed.
       .catch(() => undefined);
     const stop = chat.on("member", ({ room: where, user, role, was }) => {
       if (where === room) {

@@ -13,7 +13,7 @@ interface Properties extends MessageProperties {
   message: StoredMessage;
 }
 
-/** What can be done with a message. */
+/** The toolbar of a message: react, reply, edit and delete. */
 export function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditing }: Properties): VNode {
   const [isPicking, setIsPicking] = useState(false);
   const react = (key: string) => {

@@ -21,27 +21,27 @@ import { isOnlyEmoji, piecesOf } from "./words.js";
 export interface MessageProperties extends Row {
   room: Room;
   isInThread: boolean;
-  /** The one that Tab leads to. */
+  /** Whether this message is the list's tab stop. */
   isStop: boolean;
   isMine: boolean;
   mayRemove: boolean;
-  /** Of the sender. */
+  /** The sender's display name. */
   name: string;
-  /** Of the sender, so that the message is drawn again when it changes. */
+  /** The sender's avatar. It is a property so that the message renders again when it changes. */
   avatar: string | undefined;
-  /** A search or a notification has led here. */
+  /** Whether the user navigated to this message from a search result or a notification. */
   isSought: boolean;
   isEditing: boolean;
   setEditing: (seq: number | undefined) => void;
-  /** Whoever has read up to here, separated by slashes, which no name has. */
+  /** The users who have read up to this message, separated by slashes, which names cannot contain. */
   readers: string | undefined;
-  /** What it replies to in the conversation itself, as other clients may do. */
+  /** The message that this one replies to with `reply_to`, which only other clients set. */
   answered: RoomMessage | undefined;
 }
 
 export const Message = memo(function Message(properties: MessageProperties): VNode {
   const { room, message, name, isInThread, isEditing, isGrouped, readers, setEditing } = properties;
-  // What can be done is only drawn where the pointer or the focus is: a conversation may be long.
+  // Render the toolbar only for the hovered or focused message, because a conversation may be long.
   const [isPointed, setIsPointed] = useState(false);
   const [hasFocus, setHasFocus] = useState(false);
   const isSystem = message.kind === "system";
@@ -65,14 +65,14 @@ export const Message = memo(function Message(properties: MessageProperties): VNo
       data-item
       tabIndex={properties.isStop ? 0 : -1}
       onPointerEnter={() => {
-        // Browsers of phones move a pointer along with the finger. There the focus counts.
+        // Phone browsers send pointer events for touches. On a touch screen, use the focus instead.
         setIsPointed(!isTouched());
       }}
       onPointerLeave={() => {
         setIsPointed(false);
       }}
       onFocusIn={({ target }) => {
-        // A click with a mouse needs nothing: the pointer is there.
+        // Ignore focus from a mouse click, because hovering already shows the toolbar.
         setHasFocus((target as HTMLElement).matches(":focus-visible") || isTouched());
       }}
       onFocusOut={({ currentTarget, relatedTarget }: TargetedFocusEvent<HTMLElement>) => {

@@ -9,29 +9,29 @@ import { say } from "./notices.js";
 import { rowsOf } from "./rows.js";
 import { t } from "./texts.js";
 
-/** So many pixels before the end of what is there, more is loaded. */
+/** More messages are loaded when the view is within this many pixels of either end. */
 const AHEAD = 800;
-/** As near to the end, the newest message counts as seen. */
+/** Within this many pixels of the bottom, the newest message counts as seen. */
 const NEAR = 40;
-/** With more unread messages than on a page, the conversation opens where the user has stopped reading. */
+/** With more unread messages than this, the conversation loads around the last read message instead of the newest. */
 const UNREAD_MAX = 40;
-/** In larger rooms nodes do not tell who has read what. */
+/** Nodes send no read receipts for rooms with more members than this. */
 const READERS_MAX = 100;
 
-/** What stays where it is when messages come above or below it. */
+/** The scroll anchor: the bottom of the list, or a message that keeps its offset when others are added. */
 type Place = "end" | { readonly key: string; readonly top: number };
 
 interface Properties {
   room: Room;
-  /** Its answers, instead of the conversation. */
+  /** If set, the thread's replies are shown instead of the room's messages. */
   thread?: Thread;
-  /** The message to show, instead of the first new one. */
+  /** The seq of the message to scroll to, instead of the first unread one. */
   at: number | undefined;
   editing: number | undefined;
   setEditing: (seq: number | undefined) => void;
 }
 
-/** The messages of a room or thread. They scroll without an end in both directions, and keep their place. */
+/** The messages of a room or thread, with infinite scrolling in both directions that keeps the scroll position. */
 export function Messages({ room, thread, at, editing, setEditing }: Properties): VNode {
   const box = useRef<HTMLDivElement>(null);
   const list = useRef<HTMLOListElement>(null);
@@ -41,9 +41,9 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
   const [isBehind, setIsBehind] = useState(false);
   const [hasLoaded, setHasLoaded] = useState(false);
   const [hasFailed, setHasFailed] = useState(false);
-  /** The line above what is new. */
+  /** The seq after which the "New" divider is shown. */
   const [readTo, setReadTo] = useState(thread || room.unread === 0 ? undefined : room.summary.read);
-  /** The last `at` whose surroundings were loaded, and the last that was scrolled to. */
+  /** The last `at` whose surrounding messages were loaded. `shownAt` is the last `at` that was scrolled to. */
   const [loadedAt, setLoadedAt] = useState<number | undefined>(undefined);
   const shownAt = useRef<number | undefined>(undefined);
   const isSeeking = () => at !== undefined && shownAt.current !== at;
@@ -74,7 +74,7 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
     } else if (thread) {
       load(() => thread.load());
     } else if (!messages.some(({ state }) => state === "sent") || (hasNewer && !isPlaced)) {
-      // Also where the last visit has left only old messages in memory.
+      // Load if there are no messages, or if the last visit left only old ones in memory.
       const around = Math.max(room.summary.read, 1);
       load(async () => {
         await room.load(room.unread > UNREAD_MAX ? { around } : {});
@@ -91,7 +91,7 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
     loadFirst();
   }, [room, thread, at]);
 
-  /** Notes what is in view, loads what will be soon, and tells the store what has been seen. */
+  /** Updates the scroll anchor, loads more messages near either end, and marks the visible messages as read. */
   const look = () => {
     const [outer, items] = [box.current, list.current?.children];
     if (!outer || !items || !isPlaced || isSeeking()) {
@@ -138,12 +138,12 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
   useLayoutEffect(() => {
     const last = messages.at(-1);
     if (last?.state === "pending" && last.key !== lastOwn.current) {
-      // Who writes wants to see it, and has read what is above.
+      // The user has just sent a message, so scroll to it and remove the "New" divider.
       lastOwn.current = last.key;
       place.current = "end";
       setReadTo(undefined);
     }
-    // A page that has only answers in threads shows nothing. Then `look` goes on to older ones.
+    // A page that contains only thread replies renders nothing. `look` then loads older pages.
     if (!isPlaced && !isLoading && (messages.length > 0 || (hasLoaded && hasOlder))) {
       const firstNew = list.current?.querySelector<HTMLElement>(".is-first-new");
       place.current = firstNew?.dataset.key === undefined ? "end" : { key: firstNew.dataset.key, top: NEAR };
@@ -176,7 +176,7 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
     }
   }, [isOnline, room, thread]);
 
-  // The newest look, for listeners that stay.
+  // Holds the latest `look`, for listeners that are registered only once.
   const lookNow = useRef(look);
   lookNow.current = look;
   useEffect(() => {
@@ -265,7 +265,7 @@ export function Messages({ room, thread, at, editing, setEditing }: Properties):
 
 async function loadAround(seq: number, room: Room, thread: Thread | undefined): Promise<void> {
   if (thread) {
-    // A thread can only be read from its beginning.
+    // A thread can only be loaded from its beginning.
     await thread.load();
     while (thread.hasNewer && !thread.messages.some((message) => (message.seq ?? 0) >= seq)) {
       await thread.loadNewer();
@@ -275,7 +275,10 @@ async function loadAround(seq: number, room: Room, thread: Thread | undefined): 
   }
 }
 
-/** By the last message that they have read: who that is, in one text, so that it is equal while nothing has changed. */
+/**
+ * Maps each message's key to the users who have read up to it. The names are joined into one string, so that an
+ * unchanged list compares equal.
+ */
 function readersOf(messages: readonly RoomMessage[], room: Room): ReadonlyMap<string, string> {
   const readers = new Map<string, string>();
   for (const [user, { read }] of room.receipts) {

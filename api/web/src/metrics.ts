@@ -1,4 +1,4 @@
-/** What a node says at `/metrics`, in Prometheus' text format. */
+/** A node's `/metrics` response, parsed from the Prometheus text format. */
 export class Metrics {
   readonly #samples: readonly (readonly [name: string, labels: ReadonlyMap<string, string>, value: number])[];
 
@@ -12,7 +12,7 @@ export class Metrics {
     });
   }
 
-  /** Of all samples that have these labels. */
+  /** Returns the sum of the metric's samples that have these labels. */
   sum(name: string, labels: Readonly<Record<string, string>> = {}): number {
     const wanted = Object.entries(labels);
     return this.#samples
@@ -20,7 +20,7 @@ export class Metrics {
       .reduce((sum, [, , value]) => sum + value, 0);
   }
 
-  /** The values that a label has in a metric. */
+  /** Returns the distinct values of one label of a metric. */
   labels(name: string, label: string): readonly string[] {
     return [...new Set(this.#samples.flatMap(([one, has]) => (one === name ? (has.get(label) ?? []) : [])))];
   }

@@ -8,7 +8,9 @@ import { go } from "./route.js";
 import { typed } from "./text-field.js";
 import { t } from "./texts.js";
 
-/** Names of rooms have neither white space nor slashes. What people call the room becomes its title. */
+/**
+ * Reads the form. The typed text becomes the title, and the room's name is that text without white space or slashes.
+ */
 function roomOf(form: HTMLFormElement): Wanted {
   const title = typed(form, "title").trim();
   const room = title.toLowerCase().replace(/[\s/]+/gu, "-");

@@ -5,15 +5,15 @@ import { gistOf } from "./files/describe.js";
 import { Live, useStore } from "./live.js";
 import { t } from "./texts.js";
 
-/** A failover takes a fraction of this, and nobody has to hear of it. */
+/** The delay before a lost connection is shown. A failover takes much less, so users do not notice one. */
 const CALM_MS = 2500;
 const SHOWN_MS = 6000;
-/** So many new messages stay for screen readers that are still reading. */
+/** The number of announced messages that stay in the page, because a screen reader may still be reading them. */
 const SAID_MAX = 10;
 
 const word = new Live<{ text: string } | undefined>(undefined);
 
-/** Says something that goes away by itself. */
+/** Shows a notice that disappears by itself. */
 export function say(text: string): void {
   const said = { text };
   word.value = said;
@@ -24,7 +24,7 @@ export function say(text: string): void {
   }, SHOWN_MS);
 }
 
-/** Does something that the user has asked for, and says so if it fails. False: it has failed. */
+/** Runs a user's action and shows a notice if it fails. Returns whether it succeeded. */
 export async function attempt(work: () => Promise<unknown>): Promise<boolean> {
   try {
     await work();
@@ -35,7 +35,7 @@ export async function attempt(work: () => Promise<unknown>): Promise<boolean> {
   }
 }
 
-/** Whether no node has answered for longer than a failover takes. */
+/** Returns whether the connection has been down for longer than a failover takes. */
 function useIsCutOff(): boolean {
   useStore(chat);
   const isConnecting = chat.status === "connecting";
@@ -78,7 +78,7 @@ interface Said {
   readonly text: string;
 }
 
-/** Tells screen readers of new messages in the open room, and of those elsewhere that call the user. */
+/** Announces new messages to screen readers: all in the open room, and mentions of the user in other rooms. */
 export function Announcer({ open }: { open: string | undefined }): VNode {
   const [said, setSaid] = useState<readonly Said[]>([]);
   useEffect(

@@ -12,11 +12,11 @@ interface Properties {
   children: ComponentChildren;
 }
 
-/** What stands beside a conversation, or over it on a phone. */
+/** The side panel of a conversation. On a phone, it replaces the conversation. */
 export function Panel({ room, title, children }: Properties): VNode {
   const panel = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
-    // A thread has put it into its field already.
+    // Move the focus into the panel, unless a thread's composer has already taken it.
     if (!panel.current?.contains(document.activeElement)) {
       panel.current?.querySelector("a")?.focus();
     }

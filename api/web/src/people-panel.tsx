@@ -11,7 +11,7 @@ import { go } from "./route.js";
 import { typed } from "./text-field.js";
 import { t } from "./texts.js";
 
-/** Who is in the room, and what the user may change about that. */
+/** Lists the room's members, with controls to invite users, mute the room and leave it. */
 export function PeoplePanel({ room, members }: { room: Room; members: readonly Member[] }): VNode {
   const { kind, muted = false } = room.summary;
   const submit = (event: TargetedSubmitEvent<HTMLFormElement>) => {

@@ -5,7 +5,7 @@ import { keepStop, moveWithin } from "./arrows.js";
 import { attempt } from "./notices.js";
 import { t } from "./texts.js";
 
-/** The usual ones, at hand for each message. */
+/** The common reactions that each message's toolbar offers directly. */
 export const QUICK = ["👍", "❤️", "😂"];
 const COLUMNS = 8;
 const EMOJI = `
@@ -18,7 +18,7 @@ const EMOJI = `
   .trim()
   .split(/\s+/u);
 
-/** Takes the reaction back if the user has it already. */
+/** Adds the user's reaction, or removes it if it is already there. */
 export function toggleReaction(room: Room, message: StoredMessage, key: string): void {
   const isMine = message.reactions.some((reaction) => reaction.key === key && reaction.mine);
   void attempt(() => (isMine ? room.unreact(message.seq, key) : room.react(message.seq, key)));
@@ -54,12 +54,12 @@ export function EmojiPicker({ choose, close }: PickerProperties): VNode {
   const [isAbove, setIsAbove] = useState(false);
   useLayoutEffect(() => {
     const before = document.activeElement;
-    // Where there is room for it.
+    // Open upwards in the lower half of the window, where there is more space above.
     const { top = 0 } = grid.current?.parentElement?.getBoundingClientRect() ?? {};
     setIsAbove(top > innerHeight / 2);
     grid.current?.querySelector("button")?.focus();
     return () => {
-      // Not from where Tab has led meanwhile.
+      // Restore the focus, unless the user has tabbed out of the picker.
       if (before instanceof HTMLElement && grid.current?.contains(document.activeElement)) {
         before.focus();
       }

@@ -31,7 +31,7 @@ export function RoomView({ name, side, at }: Properties): VNode {
   );
 }
 
-/** A room that the user is not in, or that was too quiet to be in memory. */
+/** Shown for a room that is not in memory, because the user is not a member or the room was too inactive. */
 function ClosedRoom({ name }: { name: string }): VNode {
   const [problem, setProblem] = useState<unknown>(undefined);
   useEffect(() => {

@@ -1,4 +1,4 @@
-// Follows and changes the address of the page.
+// Reads and changes the page's current route.
 
 import { type Route, hrefOf, parseRoute } from "./address.js";
 import { Live, useStore } from "./live.js";
@@ -14,13 +14,13 @@ export function go(route: Route): void {
   location.hash = hrefOf(route);
 }
 
-/** At once, and without a step for the back button. */
+/** Changes the route immediately, without adding a history entry. */
 export function replace(route: Route): void {
   hash.value = hrefOf(route);
   try {
     history.replaceState(null, "", hash.value);
   } catch {
-    // Safari limits how often the address may change. The next change catches up.
+    // Safari limits how often the URL may change. The next change brings it up to date.
   }
 }
 

@@ -1,22 +1,22 @@
 import type { RoomMessage } from "@quorate/client";
 
-/** Messages of one person within this time stand under one name. */
+/** Consecutive messages from one sender within this time are grouped under one name. */
 const GROUP_MS = 5 * 60_000;
 
-/** A message as a conversation shows it. */
+/** A message with the layout information that the conversation needs. */
 export interface Row {
   readonly message: RoomMessage;
-  /** Undefined: the user's own that is on its way. */
+  /** The sender's id. For a pending message, the user's own. */
   readonly senderId: number | undefined;
-  /** The first of its day. */
+  /** Whether this is the first message of its day. */
   readonly isNewDay: boolean;
-  /** The first that the user has not read. */
+  /** Whether this is the first unread message. */
   readonly isFirstNew: boolean;
-  /** Its sender's name stands above an earlier message. */
+  /** Whether the message continues a group, so that the sender's name is omitted. */
   readonly isGrouped: boolean;
 }
 
-/** `readTo`: the user has read up to there. Undefined: nothing is marked as new. */
+/** Lays out messages as rows. `readTo` is the last read seq; without it, no message is marked as new. */
 export function rowsOf(messages: readonly RoomMessage[], me: number, readTo?: number): readonly Row[] {
   let before: { at: Date; senderId: number | undefined; message: RoomMessage } | undefined;
   let hasMarked = readTo === undefined;

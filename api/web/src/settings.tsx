@@ -64,7 +64,7 @@ export function Settings(): VNode {
           onClick={() => {
             close();
             inTab?.clear();
-            // The next user need not see which room was open.
+            // Hide from the next user which room was open.
             go({ page: "home" });
             void attempt(() => chat.signOut());
           }}

@@ -14,7 +14,7 @@ import { type Route, hrefOf } from "./route.js";
 import { Help, Settings } from "./settings.js";
 import { t } from "./texts.js";
 
-/** The most active rooms. Searching finds the others at once, and nobody reads so long a list. */
+/** The number of rooms shown at first, and added by each "Show more". The search field finds the others. */
 const SHOWN_MAX = 60;
 
 const openSettings = () => {

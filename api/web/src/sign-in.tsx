@@ -6,7 +6,7 @@ import { LanguageChoice } from "./settings.js";
 import { typed } from "./text-field.js";
 import { t } from "./texts.js";
 
-/** What these refusals mean here. */
+/** Returns the text to show for a failed sign-in or sign-up. */
 function reason(error: unknown, isNew: boolean): string {
   const code = error instanceof QuorateError ? error.code : undefined;
   if (code === "unauthenticated") {

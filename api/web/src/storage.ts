@@ -1,4 +1,4 @@
-/** Browsers that keep nothing for a page throw where it asks for its storage. Then a reload forgets everything. */
+/** Returns the storage, or `undefined` if the browser blocks access to it. In that case nothing survives a reload. */
 function storage(kind: "localStorage" | "sessionStorage"): Storage | undefined {
   try {
     return window[kind];
@@ -7,7 +7,7 @@ function storage(kind: "localStorage" | "sessionStorage"): Storage | undefined {
   }
 }
 
-/** Over visits: the session, the language. */
+/** Storage that survives closing the browser, for the session and the language. */
 export const onDevice = storage("localStorage");
-/** Over reloads: drafts. */
+/** Storage that survives a reload of this tab, for drafts. */
 export const inTab = storage("sessionStorage");

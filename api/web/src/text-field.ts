@@ -1,8 +1,8 @@
-// What fields of forms and for messages share.
+// Helpers for form fields and message fields.
 
 import { isTouched } from "./device.js";
 
-/** As high as its text; the style sheet bounds it. */
+/** Resizes the field to fit its text. The style sheet limits the height. */
 export function fit(field: HTMLTextAreaElement | null): void {
   if (field) {
     field.style.height = "auto";
@@ -11,26 +11,26 @@ export function fit(field: HTMLTextAreaElement | null): void {
 }
 
 /**
- * The key is for an input method, as for Chinese, and does nothing else. At the Enter that chooses a word, Safari has
- * ended the composition already, and tells it by its number.
+ * Returns whether the key belongs to an input method, as for Chinese, and should be ignored. For the Enter that picks a
+ * word, Safari has already ended the composition and only reports key code 229.
  */
 export function isComposing(event: KeyboardEvent): boolean {
-  // eslint-disable-next-line @typescript-eslint/no-deprecated -- there is nothing else in Safari
+  // eslint-disable-next-line @typescript-eslint/no-deprecated -- Safari offers no alternative
   return event.isComposing || event.keyCode === 229;
 }
 
-/** Enter sends. On a screen keyboard it makes a new line. */
+/** Returns whether the key should send the message. On a touch screen, Enter inserts a new line instead. */
 export function isSubmit(event: KeyboardEvent): boolean {
   return event.key === "Enter" && !event.shiftKey && !isComposing(event) && !isTouched();
 }
 
-/** What somebody has typed into a field of the form. */
+/** Returns the text of a form field. */
 export function typed(form: HTMLFormElement, name: string): string {
   const value = new FormData(form).get(name);
   return typeof value === "string" ? value : "";
 }
 
-/** To where the user writes. Not on a phone, whose keyboard would cover the conversation. */
+/** Focuses the composer, except on a touch screen, where the keyboard would cover the conversation. */
 export function focusField(field = document.querySelector<HTMLTextAreaElement>("main .composer textarea")): void {
   if (!isTouched()) {
     field?.focus();

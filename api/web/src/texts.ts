@@ -1,4 +1,4 @@
-// What the page says, in each of its languages.
+// The page's texts in each of its languages.
 
 import * as files from "./files/texts.js";
 import { Live } from "./live.js";
@@ -7,7 +7,7 @@ import * as search from "./search/texts.js";
 import { onDevice } from "./storage.js";
 
 const en = {
-  /** How the language calls itself. */
+  /** The language's own name for itself. */
   language: "English",
   ...files.en,
   ...search.en,
@@ -54,7 +54,7 @@ const en = {
   noSuchRoom: (room: string) => `There is no room ${room} that you could see.`,
   chooseRoom: "Choose a room, or find a new one.",
 
-  // Making a room
+  // Creating a room
   name: "Name",
   whoMayJoin: "Who may join?",
   everybody: "Everybody",
@@ -146,7 +146,7 @@ const en = {
     ["?", "This list"],
   ] as readonly (readonly [string, string])[],
 
-  // Whether it works
+  // Connection status and errors
   unreachable: "No server answers at the moment. Messages that you write are sent when one does.",
   reachable: "Connected again.",
   errors: {
@@ -403,7 +403,7 @@ function languageOf(name: string | null): Language {
 }
 
 export const language = new Live<Language>(languageOf(onDevice?.getItem(KEY) ?? navigator.language));
-/** In the present language. The whole page is drawn anew when that changes. */
+/** The texts in the current language. The whole page renders again when the language changes. */
 export let t: Texts = languages[language.value];
 document.documentElement.lang = language.value;
 

@@ -72,7 +72,7 @@ async function threadsOf(room: string) {
   return threads;
 }
 
-/** The threads with the newest answers first. */
+/** Lists the room's threads, those with the newest replies first. */
 export function ThreadList({ room }: { room: Room }): VNode {
   const [threads, setThreads] = useState<readonly Listed[] | undefined>(undefined);
   const [problem, setProblem] = useState("");

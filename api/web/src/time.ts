@@ -4,7 +4,9 @@ const DAY_MS = 86_400_000;
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** In the page's language, as the user's region writes it. Formats are slow to make, so they are kept. */
+/**
+ * Formats a date for the page's language and the user's region. Formatters are cached, because creating one is slow.
+ */
 function format(date: Date, options: Intl.DateTimeFormatOptions): string {
   const key = language.value + JSON.stringify(options);
   let found = formats.get(key);
@@ -28,7 +30,7 @@ export function momentOf(at: string): string {
   return format(new Date(at), { dateStyle: "full", timeStyle: "short" });
 }
 
-/** Days between then and now, by the calendar. */
+/** Returns the number of calendar days between `date` and `now`. */
 function daysAgo(date: Date, now: Date): number {
   const midnight = (day: Date) => new Date(day.getFullYear(), day.getMonth(), day.getDate()).getTime();
   return Math.round((midnight(now) - midnight(date)) / DAY_MS);
@@ -44,7 +46,7 @@ export function dayOf(at: string, now = new Date()): string {
   return format(date, { weekday: "long", month: "long", day: "numeric", ...year });
 }
 
-/** The time of today's messages, the day of others. */
+/** Returns the time for today's messages, and the day for older ones. */
 export function shortly(at: string, now = new Date()): string {
   const date = new Date(at);
   const days = daysAgo(date, now);

@@ -1,10 +1,10 @@
-// Messages that no node has yet are only in this page: the browser asks before somebody leaves it.
+// Asks for confirmation before the user leaves the page with unsent messages, which would be lost.
 
 import type { Room } from "@quorate/client";
 import { chat } from "./chat.js";
 import { hasAttachments } from "./files/attachments.js";
 
-/** The threads that the user has answered in: the messages of a room are without theirs. */
+/** The threads that the user has replied in. They are checked separately, because `room.messages` omits replies. */
 const answered = new WeakMap<Room, Set<number>>();
 
 export function noteAnswer(room: Room, thread: number): void {

@@ -1,4 +1,4 @@
-// What an admin sees of the cluster, made of readings that follow each other.
+// Computes the statistics of the admin's cluster view from consecutive readings of the nodes' metrics.
 
 import type { components } from "@quorate/client";
 import type { Metrics } from "./metrics.js";
@@ -9,7 +9,7 @@ export interface Reading {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly cluster: Cluster;
-  /** Of the nodes that have answered. */
+  /** The metrics of the nodes that responded, by node id. */
   readonly metrics: ReadonlyMap<number, Metrics>;
 }
 
@@ -19,9 +19,9 @@ export interface LeaderChange {
   readonly before: number | undefined;
   /** `failover`, `transfer` or `timeout`. */
   readonly cause: string | undefined;
-  /** No request for messages took longer, in seconds. Undefined: there was none. */
+  /** An upper bound, in seconds, on the slowest message request. `undefined` if there were no such requests. */
   readonly slowest: number | undefined;
-  /** Requests that a node has turned away. Clients ask again. */
+  /** The number of requests that nodes rejected with 503 or 504. Clients retry them. */
   readonly refused: number;
 }
 
@@ -29,21 +29,21 @@ export interface Watched {
   readonly now: Reading;
   readonly before: Reading | undefined;
   readonly sends: readonly { readonly at: number; readonly rate: number }[];
-  /** The latest first. */
+  /** The leader changes, newest first. */
   readonly changes: readonly LeaderChange[];
-  /** The reading before the latest change. */
+  /** The last reading before the newest leader change. */
   readonly base: Reading | undefined;
 }
 
 export const MINUTES = 3;
 const KEPT_MS = MINUTES * 60_000;
 const CHANGES_MAX = 20;
-/** What happens so long after a change of the leader counts as its effect. */
+/** Slow and rejected requests within this time after a leader change are attributed to it. */
 const EFFECT_MS = 5000;
 
 const MESSAGES = "/v1/rooms/{room}/messages";
 
-/** Messages that a node has taken since its start, over HTTP and over WebSockets. */
+/** Returns the number of messages that a node has accepted since it started, over HTTP and WebSockets. */
 function sent(metrics: Metrics): number {
   const count = (route: string, method: string, status: string) =>
     metrics.sum("quorate_http_requests_total", { route, method, status });
@@ -54,7 +54,7 @@ function turnedAway(metrics: Metrics): number {
   return ["503", "504"].reduce((sum, status) => sum + metrics.sum("quorate_http_requests_total", { status }), 0);
 }
 
-/** How much a count has grown, over the nodes that have answered both times. A restart begins at 0. */
+/** Returns a counter's increase, summed over the nodes in both readings. A counter reset by a restart adds 0. */
 function growth(before: Reading, now: Reading, count: (metrics: Metrics) => number): number {
   return [...now.metrics].reduce((sum, [id, metrics]) => {
     const earlier = before.metrics.get(id);
@@ -70,7 +70,7 @@ export function sendsOf(id: number, { before, now }: Pick<Watched, "before" | "n
   return (Math.max(sent(metrics) - sent(earlier), 0) * 1000) / (now.at - before.at);
 }
 
-/** The upper bound of the slowest request for messages between two readings. */
+/** Returns an upper bound on the duration of the slowest message request between two readings. */
 function slowestBetween(before: Reading, now: Reading): number | undefined {
   const name = "quorate_http_request_seconds_bucket";
   const bounds = [...now.metrics.values()].flatMap((metrics) => metrics.labels(name, "le"));

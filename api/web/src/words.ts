@@ -1,4 +1,4 @@
-// What stands in a text: addresses and people.
+// Finds URLs and mentions in a message's text.
 
 export interface Piece {
   readonly text: string;
@@ -6,11 +6,11 @@ export interface Piece {
   readonly isMention?: boolean;
 }
 
-/** Without what closes the sentence around it. Brackets belong to it in pairs. */
+/** Matches a URL without trailing punctuation. Parentheses are included only in pairs. */
 const ADDRESS =
   /https?:\/\/(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”])*(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”.,;:!?\]])/gu;
 
-/** Cuts a text at its addresses and at the people whom the message mentions. */
+/** Splits a text into plain text, URLs and mentions. */
 export function piecesOf(text: string, mentions: readonly string[] | "room" = []): readonly Piece[] {
   const names = mentions === "room" ? ["room"] : mentions;
   const pieces: Piece[] = [];
@@ -33,12 +33,15 @@ function withMentions(text: string, names: readonly string[]): readonly Piece[] 
   return pieces.filter((piece) => piece.text !== "");
 }
 
-/** Who of these people is called with `@name` in the text. */
+/** Returns those of `names` that the text mentions with `@name`. */
 export function mentionsIn(text: string, names: readonly string[]): readonly string[] {
   return [...new Set(callsIn(text, names).map(({ name }) => name))];
 }
 
-/** The longest name that fits: `@ann-marie` does not call ann. Chinese puts no space behind a name. */
+/**
+ * Finds mentions, preferring the longest name: `@ann-marie` does not mention ann. No space is required after a name,
+ * because Chinese uses none.
+ */
 function callsIn(text: string, names: readonly string[]): readonly { start: number; name: string }[] {
   const longestFirst = [...names].sort((one, other) => other.length - one.length);
   return [...text.matchAll(/(?<![\w.])@/gu)].flatMap(({ index: start }) => {
@@ -52,13 +55,13 @@ function goesOn(name: string, rest: string): boolean {
   return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^-?[\p{Script=Latin}\p{N}_]/u.test(rest);
 }
 
-/** What is being typed behind an `@` that ends at the caret. A Chinese keyboard may give a wide one. */
+/** Returns the partial mention that ends at the caret, if any. Accepts the full-width `＠` of Chinese keyboards. */
 export function callAt(text: string, caret: number): { start: number; typed: string } | undefined {
   const match = /(?<![\w.])[@＠]([^\s@＠]{0,40})$/u.exec(text.slice(0, caret));
   return match ? { start: match.index, typed: match[1] ?? "" } : undefined;
 }
 
-/** A few emoji and nothing else, which are shown large. */
+/** Returns whether the text consists of only a few emoji, which are shown large. */
 export function isOnlyEmoji(text: string): boolean {
   return text.length <= 24 && /^(?:\p{Extended_Pictographic}|\p{Emoji_Modifier}|\uFE0F|\u200D|\s)+$/u.test(text);
 }

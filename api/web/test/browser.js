@@ -4,10 +4,10 @@ import { readFile } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 import { chromium } from "playwright-core";
 
-/** Generous: only something broken takes longer. */
+/** A generous limit, exceeded only if something is broken. */
 const WAIT_MS_MAX = 30_000;
 
-/** CHROMIUM names the program; else it is looked for as a shell does. */
+/** Returns the path of Chromium: the CHROMIUM variable, or else the first match in PATH. */
 function program() {
   const names = (process.env.PATH ?? "")
     .split(delimiter)
@@ -21,7 +21,7 @@ function program() {
     }
   });
   if (!found) {
-    throw new Error("there is no Chromium: install it, or name it in CHROMIUM");
+    throw new Error("Chromium was not found: install it, or set CHROMIUM to its path");
   }
   return found;
 }
@@ -29,9 +29,9 @@ function program() {
 export function startBrowser() {
   return chromium.launch({
     executablePath: program(),
-    // Its sandbox does not start as root.
+    // Chromium's sandbox does not start as root.
     chromiumSandbox: process.getuid?.() !== 0,
-    // Nothing but the page is asked for.
+    // Block all network traffic except to loopback.
     args: [
       "--disable-gpu",
       "--disable-quic",
@@ -41,13 +41,13 @@ export function startBrowser() {
       "--disable-sync",
       "--no-proxy-server",
       "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
-      // A microphone that beeps.
+      // Use a fake microphone that beeps.
       "--use-fake-device-for-media-stream",
     ],
   });
 }
 
-/** A window of its own, without what others have stored. `problems` gets what the page should never say. */
+/** Opens a page in a fresh browser context. `page.problems` collects uncaught errors and policy violations. */
 export async function openPage(browser, url, options = {}) {
   const context = await browser.newContext({ locale: "en-GB", viewport: { width: 1200, height: 800 }, ...options });
   context.setDefaultTimeout(WAIT_MS_MAX);
@@ -55,7 +55,7 @@ export async function openPage(browser, url, options = {}) {
   page.problems = [];
   page.on("pageerror", (error) => page.problems.push(String(error)));
   page.on("console", (message) => {
-    // Lost connections are told as errors too; they belong to a failover.
+    // Ignore other console errors, because lost connections are expected during a failover.
     if (/Content Security Policy|Refused to/.test(message.text())) {
       page.problems.push(message.text());
     }
@@ -64,7 +64,7 @@ export async function openPage(browser, url, options = {}) {
   return page;
 }
 
-/** Asks again and again until the answer is true. */
+/** Polls until `ask` returns true. */
 export async function until(ask, what) {
   const end = Date.now() + WAIT_MS_MAX;
   while (!(await ask())) {
@@ -75,7 +75,7 @@ export async function until(ask, what) {
   }
 }
 
-/** Finds what screen readers cannot tell, and what has too little contrast. */
+/** Checks accessibility with axe, for example labels for screen readers and contrast. */
 export async function checkAccess(page) {
   await page.evaluate(await readFile(new URL("../node_modules/axe-core/axe.min.js", import.meta.url), "utf8"));
   const { violations } = await page.evaluate(() => window.axe.run());

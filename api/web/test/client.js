@@ -1,4 +1,4 @@
-// The client and its test cluster, from the sources that the page is built with: nobody has to build the client first.
+// Bundles the client and its test cluster from source, so that the client does not have to be built first.
 
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";

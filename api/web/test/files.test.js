@@ -15,7 +15,7 @@ const fileOf = (name, content = name) => ({ name, mimeType: "application/octet-s
 const attach = (page, ...files) => page.locator("main input[type=file]").setInputFiles(files);
 const loaded = (picture) => until(() => picture.evaluate(({ naturalWidth }) => naturalWidth > 0), "it is loaded");
 
-/** Somebody new, with a window in a room of the same name. */
+/** Creates a user and a room of the same name, and opens that room in a page. */
 async function begin(t, user, options) {
   const chat = await stage.person(t, user);
   const room = await chat.join(user, { create: true });
@@ -26,7 +26,7 @@ async function begin(t, user, options) {
   return { chat, room, page, send };
 }
 
-/** A PNG, or a short film. */
+/** Returns a PNG, or a short video if `isFilm` is set. */
 async function paint(page, width, height, isFilm = false) {
   const bytes = await page.evaluate(
     async ([width, height, isFilm]) => {
@@ -57,7 +57,7 @@ async function paint(page, width, height, isFilm = false) {
   return Buffer.from(bytes);
 }
 
-/** Silence as WAV: one channel, 8000 samples of one byte a second. */
+/** Returns silence as a WAV file: mono, 8 bits, 8000 samples per second. */
 function silence(seconds) {
   const wav = Buffer.alloc(44 + seconds * 8000, 128);
   wav.write("RIFF....WAVEfmt ....................data");
@@ -205,10 +205,10 @@ test("an avatar is uploaded, seen by others at once, and removed", async (t) => 
   await other.locator("article > .face img").waitFor({ state: "detached" });
 });
 
-// From the node itself, because its Content-Security-Policy has to permit the other nodes.
+// Load the page from the node itself, to test that its Content-Security-Policy permits the other nodes.
 test("when the page's node dies, uploads, pictures and players go on with another", async (t) => {
   const { page, send } = await begin(t, "gus", { origin: stage.cluster.urls[0] });
-  // The browser gets only the beginning, as of a long recording.
+  // Deliver only the beginning, as if the browser had buffered part of a long recording.
   await page.route(`${stage.cluster.urls[0]}/v1/files/*?*`, async (route) => {
     if (route.request().headers().range === "bytes=0-") {
       await route.fulfill({ response: await route.fetch({ headers: { range: "bytes=0-524287" } }) });

@@ -1,5 +1,5 @@
-// Stands before a node and plays the part of serving the page: same paths, policy and meta element. It hands everything
-// else to the node, so that both are one origin.
+// A proxy that serves the page from dist with the same paths, policy and meta element as a node. It forwards all other
+// requests to a node, so that the page and the API share one origin.
 
 import { readFile } from "node:fs/promises";
 import { createServer, request } from "node:http";
@@ -12,7 +12,7 @@ const FILES = {
 };
 const dist = new URL("../dist/", import.meta.url);
 
-/** `at(node, all)` names the node that it stands before, and the URLs of all. */
+/** Starts the proxy. Call `at(node, all)` with the URL of the node to forward to and the URLs of all nodes. */
 export async function startFront() {
   let node;
   let nodes = [];
@@ -51,7 +51,7 @@ export async function startFront() {
       answer.pipe(response);
       answer.on("error", () => response.destroy());
     });
-    // As if the browser had asked the dead node itself.
+    // Close the connection, as the browser would see it if it had contacted the dead node directly.
     passed.on("error", () => response.destroy());
     response.on("close", () => passed.destroy());
     asked.pipe(passed);

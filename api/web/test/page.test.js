@@ -8,7 +8,7 @@ const PASSWORD = "correct horse";
 
 let cluster;
 let browser;
-/** One before each node. */
+/** One proxy for each node. */
 let fronts;
 
 before(async () => {
@@ -24,7 +24,7 @@ after(async () => {
   await cluster?.stop();
 });
 
-/** A new account, in a window that node `id` has given the page to. */
+/** Creates an account in a new page, opened through the proxy of node `id`. */
 async function signUp(t, user, id) {
   const page = await openPage(browser, fronts[id - 1].url);
   t.after(() => page.context().close());
@@ -36,7 +36,7 @@ async function signUp(t, user, id) {
   return page;
 }
 
-/** Somebody who has no page. */
+/** Creates a user who uses the client directly, without a page. */
 async function person(t, user) {
   const chat = new Chat({ nodes: cluster.urls });
   t.after(() => chat.close());
@@ -54,7 +54,7 @@ async function write(page, text) {
   await writing(page).press("Enter");
 }
 
-/** Notes when each text appears, by the clock that both windows share. */
+/** Records when each text first appears, using the wall clock that both pages share. */
 function watchTexts(page) {
   return page.evaluate(() => {
     window.appeared = {};
@@ -80,7 +80,7 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
   await bob.getByRole("button", { name: "Join Tea House" }).click();
   await writing(bob).waitFor();
 
-  // Each sees what the other does.
+  // Each user sees the other's actions.
   await write(ann, "Is the Longjing in?");
   const question = messages(bob).filter({ hasText: "Longjing" });
   await question.hover();
@@ -133,7 +133,7 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
     [ann, fromBob],
     [bob, fromAnn],
   ]) {
-    // A reload would have forgotten it.
+    // A reload would have cleared `window.appeared`.
     const appeared = await page.evaluate(() => window.appeared);
     delays.push(...texts.map((text) => appeared[text] - writtenAt[text]));
     assert.deepEqual(page.problems, []);
@@ -155,7 +155,7 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
       const { ariaLabel, textContent, labels } = document.activeElement;
       return ariaLabel ?? labels?.[0]?.textContent ?? textContent;
     });
-  /** Presses the key until something of this name has the focus. */
+  /** Presses the key until an element with this name has the focus. */
   const goTo = async (name, key = "Tab") => {
     const passed = [];
     while (passed.at(-1) !== name) {
@@ -278,7 +278,7 @@ test("input methods keep their keys, a slow save leaves the focus alone, and uns
   assert.equal(await page.evaluate(() => document.activeElement.id), "find");
   await messages(page).getByText("First (edited)").waitFor();
 
-  // Nobody answers.
+  // Leave send requests unanswered.
   await page.route("**/messages", () => undefined);
   await write(page, "Second");
   await page.locator(".is-pending").waitFor();

@@ -1,10 +1,10 @@
-// What the page decides without a browser.
+// Unit tests for the page's logic that needs no browser.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { build } from "esbuild";
 
-/** A module of the page, compiled. */
+/** Compiles and imports one of the page's modules. */
 async function load(name) {
   const entryPoints = [new URL(`../src/${name}.ts`, import.meta.url).pathname];
   const { outputFiles } = await build({ entryPoints, bundle: true, format: "esm", write: false });
@@ -100,7 +100,7 @@ quorate_elections_won_total{cause="timeout"} 0`);
   assert.equal(sendsOf(1, watched), undefined);
   const { changes } = watched;
   assert.deepEqual(changes, [{ at: 1000, leader: 2, before: 1, cause: "failover", slowest: 0.256, refused: 2 }]);
-  // Later troubles are others.
+  // Later rejections are not attributed to the leader change.
   watched = watch(watched, reading(9000, 2, [[2, metrics({ sends: 31, slow: 1, refused: 9, won: 1 })]]));
   assert.deepEqual(watched.changes, changes);
 });

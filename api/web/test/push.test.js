@@ -1,5 +1,5 @@
-// No push service is contacted. The browser's subscription is replaced with one at a server of the test, and what the
-// node sends there goes to the real service worker through the DevTools protocol.
+// These tests contact no push service. The browser's subscription is replaced with one that points to a test server.
+// The node's pushes to that server are passed to the real service worker through the DevTools protocol.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ async function openStreams() {
   return [...metrics.matchAll(/^quorate_http_streams\b\S* (\d+)/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-/** Without a subscription, the browser fails to subscribe. */
+/** Opens the notification settings with a mocked `PushManager`. Without `subscription`, subscribing fails. */
 async function open(t, chat, subscription, options) {
   const page = await stage.open(t, chat, "", { permissions: ["notifications"], ...options });
   await page.context().addInitScript((json) => {
@@ -57,7 +57,7 @@ test(
     await ann.join(room.name);
     ann.close();
     const endpoint = await startEndpoint(t);
-    // From the node itself, which has to serve and permit the worker.
+    // Load the page from the node itself, to test that it serves and permits the worker.
     const origin = stage.cluster.urls[0];
     const page = await open(t, ann, endpoint.subscription, { origin });
     const tools = await page.context().newCDPSession(page);
@@ -75,7 +75,7 @@ test(
     await room.send({ text: "@ann <b>tea</b>?", mentions: ["ann"] });
     const data = JSON.stringify(await endpoint.next());
     const [worker] = page.context().serviceWorkers();
-    // Chromium forgets a notification that is asked for while it is being shown.
+    // Wait for `showNotification` to finish, because Chromium loses a notification that is queried while being shown.
     await worker.evaluate(() => {
       const { registration } = globalThis;
       const show = registration.showNotification.bind(registration);
@@ -97,7 +97,7 @@ test(
     await worker.evaluate(async () => {
       const [notification] = await globalThis.shown;
       const click = new globalThis.NotificationEvent("notificationclick", { notification });
-      // Only a person's click may give a window the focus.
+      // Ignore the error from `focus()`, which browsers allow only after a real click.
       globalThis.dispatchEvent(Object.assign(click, { waitUntil: (work) => work.catch(() => undefined) }));
     });
     await page.locator(".is-sought").getByText("<b>tea</b>?").waitFor();

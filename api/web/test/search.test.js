@@ -14,7 +14,7 @@ const isInView = (item) => {
   return item.contains(document.elementFromPoint(x + width / 2, y + height / 2));
 };
 
-/** The message has the focus, and is in view. */
+/** Waits until the message with this text has the focus and is in view. */
 async function isAt(page, text) {
   const sought = page.locator(".is-sought:focus").filter({ hasText: text });
   await until(() => sought.evaluate(isInView), "it is in view");
@@ -47,7 +47,7 @@ test("by keyboard: search, jump to an old message and into a thread, and come ba
 
   await page.goBack();
   await shows(page, 1);
-  // The room opens at its end again.
+  // Opening the room normally shows its newest messages again.
   await page
     .getByRole("navigation")
     .getByRole("link", { name: /Tea House/ })
@@ -95,7 +95,7 @@ test("filters narrow a search, and an incomplete one says so", async (t) => {
     await shows(page, 1);
   }
 
-  // So few messages are indexed too fast to be caught at it.
+  // Fake an incomplete result, because these few messages are indexed too quickly to observe one.
   const unfinished = async (route) =>
     route.fulfill({ json: { ...(await (await route.fetch()).json()), complete: false } });
   await page.route(/\/v1\/search/, unfinished, { times: 1 });

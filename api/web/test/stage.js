@@ -8,12 +8,12 @@ export const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, is
 
 const password = "correct horse";
 
-/** Nodes and a browser for the tests of one file. */
+/** Starts nodes and a browser for the tests of one file. */
 export function useStage({ nodes = 1, settings = [] } = {}) {
   let browser;
   let front;
   const stage = {
-    /** Somebody new, who has no page. */
+    /** Creates a user who uses the client directly, without a page. */
     async person(t, user) {
       const chat = new Chat({ nodes: stage.cluster.urls });
       t.after(() => chat.close());
@@ -21,7 +21,7 @@ export function useStage({ nodes = 1, settings = [] } = {}) {
       return chat;
     },
 
-    /** A window of this person, from node 1, with a session of its own. `origin` stands in for the front. */
+    /** Opens a page through node 1's proxy, or at `origin` if given, and signs the user in with a new session. */
     async open(t, chat, hash, { origin = front.url, ...options } = {}) {
       const page = await openPage(browser, `${origin}/${hash}`, options);
       t.after(async () => {
@@ -53,7 +53,10 @@ export async function signIn(page, user) {
   await page.locator(".app").waitFor();
 }
 
-/** Accessible in the light and in the dark, and no wider than the window. SCREENSHOTS names a folder for pictures of it. */
+/**
+ * Checks accessibility in light and dark mode, and that nothing is wider than the window. Saves screenshots if
+ * SCREENSHOTS names a folder.
+ */
 export async function checkLooks(page, name) {
   for (const colorScheme of ["dark", "light"]) {
     await page.emulateMedia({ colorScheme });
@@ -68,7 +71,7 @@ export async function checkLooks(page, name) {
   assert.deepEqual(tooWide, []);
 }
 
-/** Keeps such requests waiting until the returned function is called. */
+/** Delays requests to this URL until the returned function is called. */
 export async function hold(page, url) {
   let release;
   const released = new Promise((done) => (release = done));

@@ -1,4 +1,4 @@
-// Writes src/schema.ts from an OpenAPI document, or checks that it is what the document gives.
+// Generates src/schema.ts from an OpenAPI document, or checks that the file is up to date.
 //
 //   npm run generate -- openapi.json       (a file, or the URL of a node's /openapi.json)
 //   npm run check -- openapi.json          (without a document only the code is checked)
@@ -9,12 +9,14 @@ import openapiTS, { astToString } from "openapi-typescript";
 const [task, document] = process.argv.slice(2);
 const target = new URL("../src/schema.ts", import.meta.url);
 
-/** The document without what the client does not look at: its types would be ten times as long. */
+/**
+ * Reads the document and removes the parts that the client does not use, which would make the types ten times as long.
+ */
 async function read(from) {
   const document = /^https?:/.test(from) ? await (await fetch(from)).json() : JSON.parse(await readFile(from, "utf8"));
   delete document.components.responses;
   delete document.components.headers;
-  // It contains itself, which TypeScript cannot write here.
+  // `AnyValue` is recursive, which the generated TypeScript cannot express.
   document.components.schemas.AnyValue = { description: "Any JSON." };
   for (const [path, operations] of Object.entries(document.paths)) {
     if (!path.startsWith("/v1/")) {

@@ -1,13 +1,13 @@
 import type { paths } from "./schema.js";
 
-/** What the compiler knows of each route, from the OpenAPI document. Nothing here exists at run time. */
+// The types of each route, derived from the OpenAPI document. Nothing here exists at run time.
 
 export type Method = "get" | "put" | "post" | "patch" | "delete";
 
-/** These answer without an end: `Chat` and `Bus` follow them. */
+/** Routes that stream without end. Use `Chat` or `Bus` for them. */
 type Endless = `${string}/stream` | "/v1/ws";
 
-/** The routes that have the method, as docs/API.md writes them. */
+/** The routes that support the method, written as in docs/API.md. */
 export type Path<M extends Method> = {
   [P in keyof paths]: paths[P] extends Record<M, { responses: unknown }> ? Exclude<P, Endless> : never;
 }[keyof paths];
@@ -20,7 +20,7 @@ type Parameters<O, In extends "path" | "query"> = O extends { parameters: Partia
 
 type Body<O> = O extends { requestBody?: { content: { "application/json": infer T } } } ? T : never;
 
-/** Absent where there is nothing to say, optional where nothing has to be said. */
+/** A field that is absent if `T` is `never`, and optional if all of `T`'s fields are optional. */
 type Field<Name extends string, T> = [T] extends [never]
   ? unknown
   : Partial<T> extends T
@@ -29,17 +29,17 @@ type Field<Name extends string, T> = [T] extends [never]
 
 export interface CallOptions {
   signal?: AbortSignal | undefined;
-  /** Bounds the call with all its attempts. Default: the client's, plus the call's `wait_ms`. */
+  /** The time limit for the call, including retries. Default: the client's `deadlineMs` plus the call's `wait_ms`. */
   deadlineMs?: number;
-  /** For example `If-Match`, or an `Idempotency-Key` of your own. */
+  /** Extra request headers, such as `If-Match` or your own `Idempotency-Key`. */
   headers?: Record<string, string>;
-  /** @internal Repeating the write changes nothing, so it gets no `Idempotency-Key`. */
+  /** @internal Omits the `Idempotency-Key`, for a write that is safe to repeat. */
   withoutKey?: boolean;
-  /** @internal Ends an attempt sooner than the client's `attemptMs` would. */
+  /** @internal A time limit for one attempt, if it must be shorter than the client's `attemptMs`. */
   attemptMaxMs?: number;
 }
 
-/** The JSON that a route takes. */
+/** The JSON request body of a route. */
 export type BodyOf<M extends Method, P extends Path<M>> = Body<Operation<M, P>>;
 
 export type Input<M extends Method, P extends Path<M>> = Field<"path", Parameters<Operation<M, P>, "path">>
@@ -47,7 +47,7 @@ export type Input<M extends Method, P extends Path<M>> = Field<"path", Parameter
   & Field<"body", Body<Operation<M, P>>>
   & CallOptions;
 
-/** The input may be left out where all of it is optional. */
+/** The arguments of a call. The input may be omitted if all of its fields are optional. */
 export type Inputs<M extends Method, P extends Path<M>> =
   Partial<Input<M, P>> extends Input<M, P> ? [input?: Input<M, P>] : [input: Input<M, P>];
 
@@ -58,7 +58,7 @@ type Success<Responses> = Responses[Extract<keyof Responses, 200 | 201 | 202 | 2
 export type Answer<M extends Method, P extends Path<M>> =
   Operation<M, P> extends { responses: infer Responses } ? Json<Success<Responses>> : never;
 
-/** As the methods take it once the compiler has checked it. */
+/** The input of any route, as the implementation sees it after type checking. */
 export interface AnyInput extends CallOptions {
   path?: Readonly<Record<string, Value>>;
   query?: Readonly<Record<string, Value | readonly Value[] | undefined>>;

@@ -14,34 +14,44 @@ import { sleep } from "./time.js";
 import type { Credentials, Invitation, Me, NewRoom, NewUser, Presence, User } from "./types.js";
 
 export interface ChatOptions extends QuorateOptions {
-  /** Rooms in memory. Beyond it, the least active ones go; a message brings them back. Default 1000. */
+  /**
+   * The maximum number of rooms in memory. The least active are evicted, and a new message reloads them. Default 1000.
+   */
   roomsMax?: number;
-  /** Rooms with messages in memory. Beyond it, the one that was loaded first forgets them. Default 20. */
+  /**
+   * The maximum number of rooms with messages in memory. The least recently loaded room drops its messages. Default 20.
+   */
   loadedRoomsMax?: number;
-  /** Messages in memory, of each room and thread. Beyond it, those at the other end go. Default 1000. */
+  /**
+   * The maximum number of messages in memory per room or thread. Loading more evicts those at the opposite end. Default
+   * 1000.
+   */
   messagesMax?: number;
 }
 
-/** `closed`: before the first sign-in or `resume()`, and after `close()`. */
+/** The connection status. It is `closed` before the first sign-in or `resume()`, and after `close()`. */
 export type ChatStatus = "closed" | "signed-out" | "connecting" | "online";
 
 const OVERVIEW_PAGE = 200;
 const WATCHED_MAX = 500;
-/** A node reads 32 KiB of a request before its body. */
+/** The maximum length of the `presence` parameters. Nodes accept 32 KiB of request line and headers. */
 const WATCHED_LENGTH_MAX = 24_000;
-/** While nodes refuse to go on. */
+/** The longest pause between retries while nodes refuse the feed. */
 const PAUSE_MAX_MS = 10_000;
 
-/** What concerns one user: objects that one feed keeps up to date. Subscribers hear of everything but messages. */
+/**
+ * One user's view of the chat: objects that a single feed keeps up to date. Subscribers are notified of changes to the
+ * status, rooms and people. For a room's messages, subscribe to the `Room`.
+ */
 export class Chat extends Store {
-  /** For all that docs/API.md has beside. */
+  /** The underlying client, for all other calls of docs/API.md. */
   readonly quorate: Quorate;
   readonly #changes = new Changes();
   readonly #people: People;
   readonly #rooms: Rooms;
   readonly #roomsMax: number;
   readonly #listeners = new Map<string, Set<{ tell: (data: never) => void }>>();
-  /** The last message of each room that listeners have heard of: an event may come twice. */
+  /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
   readonly #told = new Map<string, number>();
   #me: Me = { user: "", id: -1, role: "user" };
   #invitations: readonly Invitation[] = [];
@@ -49,7 +59,7 @@ export class Chat extends Store {
   #watched: readonly string[] = [];
   #status: ChatStatus = "closed";
   #feed: Feed | undefined;
-  /** Since the last connection. */
+  /** The number of failures since the last successful connection. */
   #failures = 0;
   #running = new AbortController();
 
@@ -72,12 +82,12 @@ export class Chat extends Store {
     return this.#status;
   }
 
-  /** Who is signed in. */
+  /** The signed-in user. */
   get me(): Me | undefined {
     return this.#me.id < 0 ? undefined : this.#me;
   }
 
-  /** The user's rooms, those with the newest messages first. Another array whenever something in it has changed. */
+  /** The user's rooms, most recently active first. Returns a new array whenever any of them has changed. */
   get rooms(): readonly Room[] {
     return this.#rooms.list;
   }
@@ -104,30 +114,30 @@ export class Chat extends Store {
     return this.quorate.search(words, options);
   }
 
-  /** A room in memory. */
+  /** Returns the room if it is in memory. */
   room(name: string): Room | undefined {
     return this.#rooms.get(name);
   }
 
   /**
-   * The profile of a message's `sender_id`, or of a present name. Undefined until it is there: the first use asks for it,
-   * and subscribers hear when it has come or changed.
+   * Returns the profile for a message's `sender_id` or a current user name. The first call starts loading it and
+   * returns `undefined`. Subscribers are notified when the profile arrives or changes.
    */
   person(idOrName: number | string): User | undefined {
     return this.#people.get(idOrName);
   }
 
-  /** Of somebody whom `watchPresence()` names. */
+  /** Returns the presence of a user that was passed to `watchPresence()`. */
   presence(user: string): Presence | undefined {
     return this.#people.presence(user);
   }
 
-  /** Goes on with the session that `storage` has, or signs in with `getJwt`. False: somebody has to sign in. */
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume(): Promise<boolean> {
     try {
       await this.#begin(() => this.quorate.resume());
     } catch (error) {
-      // The session was over.
+      // The stored session has ended.
       if (!hasCode(error, "unauthenticated")) {
         throw error;
       }
@@ -135,12 +145,12 @@ export class Chat extends Store {
     return this.quorate.isSignedIn;
   }
 
-  /** Resolves when the rooms are there. */
+  /** Signs in, and resolves when the rooms are loaded. */
   async signIn(credentials: Credentials): Promise<void> {
     await this.#begin(() => this.quorate.signIn(credentials));
   }
 
-  /** Makes an account and signs in. Nodes permit it with `--sign-up open`. */
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user: NewUser & { password: string }): Promise<void> {
     await this.#begin(() => this.quorate.signUp(user));
   }
@@ -150,17 +160,17 @@ export class Chat extends Store {
     await this.quorate.signOut();
   }
 
-  /** Closes the connection and stays signed in: `resume()` goes on. */
+  /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
   close(): void {
     this.#end("closed");
   }
 
-  /** A room that the user is in, also if it is not in memory. */
+  /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name: string): Promise<Room> {
     return this.#rooms.find(name);
   }
 
-  /** Joins a room that is open to the user. `create`: makes a public room if there is none. */
+  /** Joins a room that is open to the user. With `create`, creates a public room if it does not exist. */
   async join(name: string, { create = false } = {}): Promise<Room> {
     const member = { path: { room: name, user: this.#me.user } };
     try {
@@ -175,7 +185,7 @@ export class Chat extends Store {
         if (!hasCode(refusal, "already_exists")) {
           throw refusal;
         }
-        // Somebody else was faster.
+        // Another client created the room first.
         await this.quorate.put("/v1/rooms/{room}/members/{user}", member);
       }
     }
@@ -187,7 +197,7 @@ export class Chat extends Store {
     return this.open(room.room);
   }
 
-  /** The one direct room with somebody. */
+  /** Returns the direct room with this user, and creates it if necessary. */
   async direct(user: string): Promise<Room> {
     const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
     return this.open(room);
@@ -199,7 +209,7 @@ export class Chat extends Store {
     await this.quorate.delete("/v1/rooms/{room}/invitations/{user}", { path });
   }
 
-  /** Whose presence the feed tells from now on: at most 500 people. */
+  /** Sets the users whose presence the feed reports, at most 500. */
   watchPresence(users: readonly string[]): void {
     let length = 0;
     const watched = [...new Set(users)].sort().filter((user) => {
@@ -213,7 +223,10 @@ export class Chat extends Store {
     }
   }
 
-  /** Calls the listener with the data of each event of this name, after the objects have changed. */
+  /**
+   * Calls the listener for each event with this name, after the event has been applied. Returns a function that removes
+   * the listener.
+   */
   on<Name extends keyof FeedEvents>(event: Name, listener: (data: FeedEvents[Name]) => void): () => void {
     const listeners = this.#listeners.get(event) ?? new Set();
     const entry = { tell: listener as (data: never) => void };
@@ -223,7 +236,10 @@ export class Chat extends Store {
     };
   }
 
-  /** Ends what was there, so that nothing of it happens in the name of the next user. Resolves when the overview is there. */
+  /**
+   * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
+   * overview is loaded.
+   */
   async #begin(signIn: () => Promise<unknown>): Promise<void> {
     this.#end("connecting");
     const running = new AbortController();
@@ -273,7 +289,7 @@ export class Chat extends Store {
     }
   }
 
-  /** Asks for everything, and for the feed that goes on from there. */
+  /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
   async #overview(signal: AbortSignal): Promise<Feed> {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
@@ -348,19 +364,19 @@ export class Chat extends Store {
     }
   }
 
-  /** The event does not say who invites. */
+  /** Reloads the invitations, because the event does not say who sent the invitation. */
   async #askForInvitations(): Promise<void> {
     this.#invitationsAsked += 1;
     const asked = this.#invitationsAsked;
     try {
       const { invitations } = await this.quorate.get("/v1/me/invitations");
-      // A later question has the later answer.
+      // Ignore the response if a newer request has been sent.
       if (asked === this.#invitationsAsked) {
         this.#invitations = invitations;
         this.#changes.add(this);
       }
     } catch {
-      // The next overview has it.
+      // The next overview includes the invitations.
     }
   }
 

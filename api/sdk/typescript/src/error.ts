@@ -1,18 +1,18 @@
 import type { Problem } from "./types.js";
 
-/** Every `code` of docs/API.md, and `unreachable`: no node has answered within the deadline. */
+/** The error codes of docs/API.md, plus `unreachable`, which means that no node responded within the deadline. */
 export type ErrorCode = Problem["code"] | "unreachable";
 
-/** A refusal, or no answer in time. Branch on `code`. */
+/** A request was refused or timed out. Branch on `code`. */
 export class QuorateError extends Error {
   override readonly name = "QuorateError";
   readonly code: ErrorCode;
-  /** The HTTP status; 0 if no node has answered. */
+  /** The HTTP status, or 0 if no node responded. */
   readonly status: number;
   readonly detail: string;
-  /** Stands in the node's log. Empty if no node has answered. */
+  /** The id of the request in the node's log. Empty if no node responded. */
   readonly requestId: string;
-  /** The same request may succeed later. */
+  /** Whether the same request may succeed later. */
   readonly retryable: boolean;
   /** `unknown`: the write may have been applied. Repeating it with the same key or `client_id` is safe. */
   readonly outcome: "not_applied" | "unknown";
@@ -32,7 +32,7 @@ export function hasCode(error: unknown, code: ErrorCode): boolean {
   return error instanceof QuorateError && error.code === code;
 }
 
-/** The request itself was refused: repeating it as it is changes nothing. */
+/** Returns whether the request itself was refused, so that retrying it unchanged cannot succeed. */
 export function isRefusal(error: unknown): error is QuorateError {
   return error instanceof QuorateError && !error.retryable;
 }

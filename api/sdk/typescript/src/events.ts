@@ -1,6 +1,6 @@
 import type { components } from "./schema.js";
 
-/** The feed's events by name, each with its `data`. */
+/** The type of `data` for each event of the feed. */
 export type FeedEvents = components["schemas"]["FeedEvents"];
 
 /** One event of the feed. */

@@ -7,23 +7,23 @@ import { SseDecoder } from "./sse.js";
 import { sleep, whenFrozen, whenOnline } from "./time.js";
 import type { Stream } from "./transport.js";
 
-/** Nodes say something every 15 s. A connection that is silent for longer is dead. */
+/** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
 const SILENT_MS_MAX = 20_000;
-/** How often that is looked at. The clock goes on while a laptop sleeps, so it notices soon after it wakes. */
+/** How often to check for silence. The check uses the wall clock, so it fires soon after a laptop wakes up. */
 const LOOK_EVERY_MS = 2000;
-/** While no node answers, a client asks again after up to so long, or as soon as it is online. */
+/** The longest pause between connection attempts. The pause ends early when the browser comes back online. */
 const PAUSE_MAX_MS = 10_000;
-/** When a node stops, its readers come back to the others within this time, not all at once. */
+/** The maximum random delay before reconnecting, so that a stopped node's clients do not all reconnect at once. */
 const SPREAD_MS = 300;
 
 export interface FeedHandlers {
-  /** Events in their order. The position moves once this has returned. */
+  /** Receives events in order. The feed's position advances after this returns. */
   take(events: readonly FeedEvent[]): void;
-  /** The connection is there, or is lost. */
+  /** Called when the connection is established or lost. */
   connected(isConnected: boolean): void;
 }
 
-/** Everything that concerns the caller after a position, over as many connections as it takes. */
+/** Streams all of the user's events after a position, and reconnects whenever the stream breaks. */
 export class Feed {
   readonly #quorate: Quorate;
   readonly #handlers: FeedHandlers;
@@ -31,7 +31,7 @@ export class Feed {
   #presence: readonly string[];
   #stream: Stream | undefined;
   #isFrozen = false;
-  /** Ends the pause before the next connection. */
+  /** Aborted to cut short the pause before the next connection. */
   #hurry = new AbortController();
 
   constructor(quorate: Quorate, position: string, presence: readonly string[], handlers: FeedHandlers) {
@@ -41,7 +41,7 @@ export class Feed {
     this.#handlers = handlers;
   }
 
-  /** Whose presence the feed tells. That is agreed when a connection begins, so there has to be a new one. */
+  /** Sets the users whose presence the feed reports. This reconnects, because the list is part of the request. */
   watch(presence: readonly string[]): void {
     this.#presence = presence;
     this.reconnect();
@@ -52,14 +52,17 @@ export class Feed {
     this.#stream?.close();
   }
 
-  /** Goes on until the signal is aborted. Throws when nodes refuse to go on: 410, or nobody is signed in. */
+  /**
+   * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
+   * signed out.
+   */
   async run(signal: AbortSignal): Promise<void> {
     const hurry = () => {
       this.reconnect();
     };
     signal.addEventListener("abort", hurry);
     const stop = whenOnline(hurry);
-    // A frozen page shows nothing, and its open feed would keep nodes from notifying the user.
+    // Disconnect while the page is frozen: it shows nothing, and an open feed suppresses push notifications.
     const stopFreezing = whenFrozen((isFrozen) => {
       this.#isFrozen = isFrozen;
       hurry();
@@ -83,7 +86,7 @@ export class Feed {
     }
   }
 
-  /** Follows one connection to its end. False: nothing came over it. */
+  /** Reads one connection until it ends. Returns whether any event arrived. */
   async #connection(signal: AbortSignal): Promise<boolean> {
     const presence = this.#presence;
     const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
@@ -98,7 +101,7 @@ export class Feed {
     }
     this.#stream = stream;
     if (presence !== this.#presence || this.#isFrozen) {
-      // `reconnect()` could not close it yet.
+      // `reconnect()` was called while the stream was still opening, and could not close it.
       stream.close();
     }
     let heardAt = Date.now();
@@ -111,7 +114,7 @@ export class Feed {
     try {
       const [text, frames] = [new TextDecoder(), new SseDecoder()];
       for (;;) {
-        // The end, an error and silence are alike: the next connection brings the rest.
+        // Treat the end of the stream, an error and silence alike: the next connection delivers the remaining events.
         const chunk = await stream.chunks.read().catch(() => undefined);
         if (!chunk?.value || signal.aborted) {
           return hasHeard;

@@ -3,7 +3,7 @@ import type { components } from "./schema.js";
 import { guarded } from "./store.js";
 import { type Progress, receiving, sending } from "./transfer.js";
 
-/** A file that the store has. `type` is what the nodes found in its bytes. */
+/** An uploaded file. The nodes detect `type` from its content. */
 export type FileInfo = components["schemas"]["File"];
 
 export interface TransferOptions {
@@ -12,39 +12,42 @@ export interface TransferOptions {
 }
 
 export interface UploadOptions extends TransferOptions {
-  /** Default: the name of a `File`. */
+  /** The file name. Default: the content's own name, if it is a `File`. */
   name?: string;
 }
 
-/** Asks for a smaller picture, for a box of so many pixels. */
+/** Requests a picture scaled down to fit a box of this size, in pixels. */
 export interface PictureSize {
   width?: number;
   height?: number;
 }
 
 export interface LinkOptions extends PictureSize {
-  /** Asks for a new link, from a node that answers now. For when the last one has failed. */
+  /** Bypasses the cache and gets a new link from a working node. Use it when the previous link has failed. */
   fresh?: boolean;
 }
 
 interface Link {
   readonly path: Promise<string>;
-  /** By `Date.now()`, which goes on while the machine sleeps. Infinite while the answer is on its way. */
+  /**
+   * When the cache entry expires, by `Date.now()`, which advances while the machine sleeps. Infinite while the request
+   * is in flight.
+   */
   keptUntil: number;
 }
 
-/** Links in memory. Beyond it, the oldest goes. */
+/** The maximum number of cached links. The oldest is evicted first. */
 const LINKS_MAX = 1000;
-/** A link is given out until this part of its time has passed, so that there is time to use it. */
+/** The fraction of its lifetime for which a link is cached, so that callers have time left to use it. */
 const LINK_KEPT = 0.8;
-/** However wrong this machine's clock is, a link is kept no longer. */
+/** The maximum time for which a link is cached, in case this machine's clock is wrong. */
 const LINK_KEPT_MAX_MS = 300_000;
-/** Beside `attemptMs`, a node may be silent for so long: it copies the file from or to others, or makes a picture. */
+/** Time added to `attemptMs`, because a node may be silent while it replicates a file or scales a picture. */
 const SILENCE_MS = 10_000;
-/** After an upload it gets more time, as if it copied this slowly. */
+/** The slowest replication rate to expect. After an upload, the node gets extra time based on it. */
 const COPIED_BYTES_PER_MS = 5000;
 
-/** Uploads, downloads and links, at whichever node answers. */
+/** Uploads files, downloads them and creates links to them, with failover between nodes. */
 export class Files {
   readonly #quorate: Quorate;
   readonly #links = new Map<string, Link>();
@@ -52,16 +55,19 @@ export class Files {
   /** @internal */
   constructor(quorate: Quorate) {
     this.#quorate = quorate;
-    // The next user gets no link of this one.
+    // Clear the cache when the session changes, so that the next user does not get this user's links.
     quorate.subscribe(() => {
       this.#links.clear();
     });
   }
 
-  /** Resolves when a majority of the nodes has the file. If the node fails, the upload begins again at another. */
+  /**
+   * Uploads a file, and resolves when a majority of the nodes has it. If the node fails, the upload restarts on
+   * another.
+   */
   async upload(content: Blob, options: UploadOptions = {}): Promise<FileInfo> {
     const { name = (content as Partial<File>).name, signal } = options;
-    // A folder, or a file that is gone, would look like a lost connection.
+    // Read one byte first. Otherwise the error for a folder or a deleted file would look like a lost connection.
     await content.slice(0, 1).arrayBuffer();
     const answer = await this.#quorate.transfer(
       "post",
@@ -73,14 +79,16 @@ export class Files {
     return JSON.parse(await answer.text()) as FileInfo;
   }
 
-  /** The whole file, in memory. To stream it, `fetch` its link. */
+  /** Downloads the whole file into memory. To stream it, `fetch` its link. */
   async download(id: string, options: TransferOptions & PictureSize = {}): Promise<Blob> {
     const { width, height, signal } = options;
     const input = { path: { file: id }, query: { width, height }, signal };
     return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
   }
 
-  /** A URL for `<img>`, `<audio>` and `<video>`, at the node that answered last. It works for some minutes. */
+  /**
+   * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
+   */
   async link(id: string, { width, height, fresh = false }: LinkOptions = {}): Promise<string> {
     const kept = this.#links.get(id);
     const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());

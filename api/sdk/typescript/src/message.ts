@@ -3,51 +3,54 @@ import type { QuorateError } from "./error.js";
 import type { FileInfo } from "./files.js";
 import type { Message, NewMessage, Reaction } from "./types.js";
 
-/** A message to send. With files it needs no text. */
+/** A message to send. The text is optional if there are files. */
 export interface Draft extends Partial<Omit<NewMessage, "files">> {
-  /** As `files.upload()` gives them, or another message has them. One given by its id shows when the feed brings it. */
+  /**
+   * Files from `files.upload()` or from another message. A file given only by its id appears once the feed delivers the
+   * message.
+   */
   files?: readonly (FileInfo | string)[];
 }
 
-/** A message that the store has. */
+/** A message that the cluster has stored. */
 export interface StoredMessage extends Message {
   readonly state: "sent";
-  /** Stays the same when a pending message becomes a stored one: a key for lists. */
+  /** A key for rendering lists. It stays the same when a pending message becomes a stored one. */
   readonly key: string;
   readonly reactions: readonly Reaction[];
-  /** How many answers the message has in its thread. */
+  /** The number of replies in the message's thread. */
   readonly replies: number;
-  /** The seq of the newest of them. */
+  /** The seq of the newest reply. */
   readonly last_reply?: number;
 }
 
-/** A message of this client that the store does not have yet, or has refused. */
+/** A message from this client that the cluster has not stored yet, or has refused. */
 export interface PendingMessage extends Draft {
   text: string;
   readonly files?: FileInfo[];
-  /** Of all its files, also those that were given by their ids. */
+  /** The ids of all attached files, including those that were given only by id. */
   readonly fileIds?: string[];
   readonly state: "pending" | "failed";
   readonly key: string;
   readonly client_id: string;
   readonly sender: string;
-  /** By this machine's clock. */
+  /** The send time, by this machine's clock. */
   readonly sent_at: string;
   readonly seq?: undefined;
-  /** Why it has failed. */
+  /** The reason why sending failed. */
   readonly error?: QuorateError;
   /**
-   * Sends a failed message again, and never stores it twice. A refused one goes after those that wait. One that has found
-   * no node keeps its place, and is also sent when the feed is connected again or the user sends another.
+   * Resends a failed message. It is never stored twice. A refused message moves to the back of the queue. A message
+   * that reached no node keeps its position, and is also resent when the feed reconnects or the user sends another.
    */
   retry(): void;
-  /** Forgets a failed message. With `error.outcome` "unknown" the store may have it all the same. */
+  /** Drops a failed message. If `error.outcome` is "unknown", the cluster may have stored it anyway. */
   discard(): void;
 }
 
 export type RoomMessage = StoredMessage | PendingMessage;
 
-/** A message as pages have it. */
+/** A message as it appears in a page of history. */
 export type LoadedMessage = Message & { reactions?: readonly Reaction[]; replies?: number; last_reply?: number };
 
 export interface Self {
@@ -70,7 +73,10 @@ export function keyOf(clientId: string | undefined): string {
   return `client ${clientId}`;
 }
 
-/** Events of edits carry the text as it is now, so that a later one may have brought it already. */
+/**
+ * Applies an edit event, unless the message is redacted or already has that revision. Edit events carry the current
+ * text, so the revision may have arrived before.
+ */
 export function edited<M extends Message>(message: M, { rev, text, edited_at, mentions }: EventOf<"edit">["data"]): M {
   if (rev <= message.rev || message.redacted_at !== undefined) {
     return message;
@@ -98,7 +104,7 @@ export function reacted(message: StoredMessage, event: EventOf<"reaction">["data
   };
 }
 
-/** One more answer in the thread that the message begins. */
+/** Counts a new reply in the message's thread. */
 export function answered(message: StoredMessage, answer: Message): StoredMessage {
   const isNew = answer.seq > (message.last_reply ?? 0);
   return isNew ? { ...message, replies: message.replies + 1, last_reply: answer.seq } : message;

@@ -1,23 +1,23 @@
-/** The first pause of a node that failed. A cluster replaces its leader within some 100 ms. */
+/** The back-off after a node's first failure. A cluster replaces its leader within a few hundred milliseconds. */
 const PAUSE_MIN_MS = 10;
 const PAUSE_GROWTH = 1.5;
-/** The longest, so that a node that came back is soon found again. */
+/** The maximum back-off. It is short, so that a restarted node is soon used again. */
 const PAUSE_MAX_MS = 1000;
 
 export interface Node {
   readonly url: string;
-  /** Since its last answer. */
+  /** The number of failures since the node's last response. */
   failures: number;
-  /** The node is left alone until then. */
+  /** The time before which the node gets no requests. */
   notBefore: number;
 }
 
-/** Decides which node is asked next. Time and chance come in as arguments. */
+/** Chooses the node for the next request. The time and random numbers are passed in as arguments. */
 export class Nodes {
   readonly #nodes: readonly Node[];
   #preferred: Node;
 
-  /** Clients begin at different nodes, so that not all of them ask the first one. */
+  /** Starts with a random node, so that clients do not all use the first one. */
   constructor(urls: readonly string[], chance: number) {
     const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
     const preferred = nodes[Math.min(Math.floor(chance * nodes.length), nodes.length - 1)];
@@ -32,7 +32,9 @@ export class Nodes {
     return this.#preferred.url;
   }
 
-  /** The node to ask after waiting so long: the one that answered last, else whichever is free first. */
+  /**
+   * Returns the next node and how long to wait for it: the node that responded last, else the first to leave back-off.
+   */
   choose(now: number): { node: Node; waitMs: number } {
     const start = this.#nodes.indexOf(this.#preferred);
     const inTurn = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
@@ -49,12 +51,12 @@ export class Nodes {
   failed(node: Node, now: number, retryAfterMs: number, chance: number): void {
     const pauseMs = Math.max(retryAfterMs, pauseAfter(node.failures, chance));
     node.failures += 1;
-    // Requests that ran side by side fail side by side: the longest pause holds.
+    // Concurrent requests fail together, so keep the longest back-off.
     node.notBefore = Math.max(node.notBefore, now + pauseMs);
   }
 }
 
-/** Grows with each failure. Chance takes away up to half, so that clients do not come back all at once. */
+/** Returns an exponential back-off. Jitter shortens it by up to half, so that clients do not all retry at once. */
 export function pauseAfter(failures: number, chance: number, maxMs = PAUSE_MAX_MS): number {
   return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + chance / 2);
 }

@@ -4,10 +4,10 @@ import type { Quorate } from "./quorate.js";
 export type NotificationRules = Answer<"get", "/v1/me/notifications">;
 export type Device = Answer<"get", "/v1/me/devices">["devices"][number];
 
-/** What a service worker or a web hook receives. */
+/** The notification that a service worker or a webhook receives. */
 export interface PushMessage {
   readonly id: string;
-  /** Whom it is for. */
+  /** The recipient. */
   readonly user: string;
   readonly room: string;
   readonly title?: string;
@@ -19,13 +19,13 @@ export interface PushMessage {
   readonly reason: "mention" | "direct" | "message";
 }
 
-/** What `toJSON()` of a browser's `PushSubscription` gives. */
+/** The result of `toJSON()` on a browser's `PushSubscription`. */
 export interface WebPush {
   endpoint?: string;
   keys?: Record<string, string>;
 }
 
-/** What the user is notified of while no feed of theirs is open, and on which devices. */
+/** The user's push rules and devices. Nodes send notifications only while the user has no open feed. */
 export class Notifications {
   readonly #quorate: Quorate;
 
@@ -43,7 +43,7 @@ export class Notifications {
     await this.#quorate.put("/v1/me/notifications", { body: rules });
   }
 
-  /** The `applicationServerKey` for `pushManager.subscribe()`. */
+  /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
   async publicKey(): Promise<string> {
     return (await this.#quorate.get("/v1/push/key")).public_key;
   }
@@ -52,7 +52,9 @@ export class Notifications {
     return (await this.#quorate.get("/v1/me/devices")).devices;
   }
 
-  /** Notifies a web hook or a browser. `device` is a name of your choice; it replaces what had this name. */
+  /**
+   * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
+   */
   async setDevice(device: string, target: { url: string } | WebPush): Promise<void> {
     const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
     await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });

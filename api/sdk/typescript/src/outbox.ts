@@ -11,20 +11,22 @@ import {
 import { randomId } from "./random.js";
 import type { Message, NewMessage, Sent } from "./types.js";
 
-/** Messages of a room that the store does not have. Whoever sends more has to wait for these, or discard some. */
+/**
+ * The maximum number of messages in a room's outbox. When it is full, `add` throws until some are sent or discarded.
+ */
 const WAITING_MAX = 1000;
 
 export interface OutboxRoom {
   me(): Self;
   post(message: NewMessage): Promise<Sent>;
-  /** The last message that the feed has brought. */
+  /** Returns the seq of the last message that the feed has delivered. */
   lastSeq(): number;
   changed(): void;
 }
 
 /**
- * The messages that this client sends to a room, one after the other, until the feed has brought them. Each has a
- * `client_id`, so that sending it again is safe.
+ * Sends this client's messages to a room one at a time, and holds each until the feed delivers it back. Each message
+ * has a `client_id`, so resending is safe.
  */
 export class Outbox {
   readonly #room: OutboxRoom;
@@ -37,7 +39,7 @@ export class Outbox {
     this.#room = room;
   }
 
-  /** Those that are not among these. */
+  /** Returns the outbox's messages that are not in `arrived`. */
   besides(arrived: readonly StoredMessage[]): readonly RoomMessage[] {
     if (this.#messages.length === 0) {
       return this.#messages;
@@ -46,12 +48,12 @@ export class Outbox {
     return this.#messages.filter(({ key }) => !keys.has(key));
   }
 
-  /** Resolves when the store has the message, or when it has failed. */
+  /** Queues a message. Resolves when it is stored or has failed. */
   add({ files, text = "", ...message }: Draft): Promise<RoomMessage> {
     if (this.#messages.length >= WAITING_MAX) {
-      throw new RangeError(`${WAITING_MAX} messages wait already`);
+      throw new RangeError(`${WAITING_MAX} messages are already waiting to be sent`);
     }
-    // Throws if there is no JSON for it: it could never be sent, and all others would wait for it.
+    // Throw now if the message cannot be serialized. It could never be sent, and would block all later messages.
     JSON.stringify([text, message]);
     const client_id = message.client_id ?? randomId();
     const pending: PendingMessage = {
@@ -82,7 +84,7 @@ export class Outbox {
     return settled;
   }
 
-  /** The feed or a page has brought the message, perhaps before the answer to the request. */
+  /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
   arrived(message: Message): void {
     if (message.client_id !== undefined && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
@@ -90,12 +92,12 @@ export class Outbox {
     }
   }
 
-  /** Of messages up to this seq no event comes any more. */
+  /** Drops the sent messages up to this seq, because the feed will not deliver them. */
   forgetSent(lastSeq: number): void {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
 
-  /** The room is over for this user. Nothing may be sent in the name of the next one. */
+  /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
   end(): void {
     this.#isOver = true;
     const waiting = this.#messages.find((one): one is PendingMessage => one.state === "pending");
@@ -104,7 +106,7 @@ export class Outbox {
     }
   }
 
-  /** Sends all that waits, in its order. That includes what has failed for want of a node. */
+  /** Sends the pending messages in order, including those that failed because no node was reachable. */
   async send(): Promise<void> {
     if (this.#messages.some(hasFoundNoNode)) {
       this.#set(this.#messages.map((one) => (hasFoundNoNode(one) ? again(one) : one)));
@@ -124,7 +126,7 @@ export class Outbox {
         if (sent.seq > this.#room.lastSeq()) {
           this.#replace(client_id, () => sent);
         } else {
-          // An attempt of long ago has succeeded: the feed does not bring it again.
+          // An earlier attempt had already succeeded, and the feed will not deliver the message again.
           this.#remove(client_id);
         }
         this.#settle(client_id, sent);
@@ -135,10 +137,12 @@ export class Outbox {
     this.#isSending = false;
   }
 
-  /** If no node could be reached, all that waits fails, or it would overtake this message when that is sent again. */
+  /**
+   * Marks the message as failed. If no node was reachable, all pending messages fail, so that none overtakes this one.
+   */
   #failed(message: PendingMessage, error: QuorateError): void {
     if (!this.#messages.some((one) => one.client_id === message.client_id)) {
-      return; // It has arrived all the same.
+      return; // The feed has already delivered the message.
     }
     const failed = isRefusal(error)
       ? [message]
@@ -203,7 +207,7 @@ function again(message: PendingMessage): PendingMessage {
   return { ...rest, state: "pending" };
 }
 
-/** Without what only this client knows of the message. */
+/** Returns the request body, without the fields that exist only in the client. */
 function bodyOf(message: PendingMessage): NewMessage & { client_id: string } {
   const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
   return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };

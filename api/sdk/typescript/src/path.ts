@@ -1,6 +1,6 @@
 import type { AnyInput } from "./calls.js";
 
-/** Puts the names into `/v1/rooms/{room}` and appends the query. Names may hold anything, also `%`, `#` and `?`. */
+/** Fills in a template such as `/v1/rooms/{room}` and appends the query. Names may contain `%`, `#`, `?` and so on. */
 export function pathOf(
   template: string,
   names: NonNullable<AnyInput["path"]> = {},
@@ -8,9 +8,9 @@ export function pathOf(
 ): string {
   const path = template.replace(/\{(\w+)\}/g, (_, key: string) => {
     const name = String(names[key] ?? "");
-    // Browsers and servers remove these from a path, even encoded: the request would concern something else.
+    // Browsers and servers remove these segments even when encoded, so the request would go to another resource.
     if (name === "" || name === "." || name === "..") {
-      throw new TypeError(`${key}: ${JSON.stringify(name)} cannot stand in a path`);
+      throw new TypeError(`${key}: ${JSON.stringify(name)} cannot be used in a path`);
     }
     return encodeURIComponent(name);
   });

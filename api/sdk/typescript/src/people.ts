@@ -3,21 +3,21 @@ import type { EventOf } from "./events.js";
 import type { Quorate } from "./quorate.js";
 import type { Presence, User } from "./types.js";
 
-/** Profiles in memory, far more than a screen shows. Those that were not used for longest go first. */
+/** The maximum number of cached profiles, far more than a screen shows. The least recently used are evicted. */
 const PROFILES_MAX = 5000;
-/** Nodes find so many at once. */
+/** The maximum number of users that one request can look up. */
 const FOUND_MAX = 100;
 
 type Key = string | number;
 
 interface Profile {
-  /** Undefined: not known yet, or there is nobody. */
+  /** `undefined` if the profile has not been loaded yet, or the user does not exist. */
   readonly user: User | undefined;
-  /** The answer may have changed since. */
+  /** Whether the profile needs to be loaded again. */
   isStale: boolean;
 }
 
-/** Profiles of whomever the app shows, and the presence of those that it watches. */
+/** Caches the profiles of the users that the app shows, and the presence of those that it watches. */
 export class People {
   readonly #quorate: Quorate;
   readonly #changed: () => void;
@@ -30,7 +30,7 @@ export class People {
     this.#changed = changed;
   }
 
-  /** By id or by present name. What is not known is asked for, together with what else is wanted in this moment. */
+  /** Returns a cached profile by id or current name. Missing profiles are collected and loaded in one batch. */
   get(key: Key): User | undefined {
     const profile = this.#profiles.get(key) ?? { user: undefined, isStale: true };
     this.#profiles.delete(key);
@@ -69,7 +69,7 @@ export class People {
     this.#changed();
   }
 
-  /** Forgets the presence of all others. */
+  /** Drops the presence of all users except these. */
   watch(users: readonly string[]): void {
     for (const user of this.#presence.keys()) {
       if (!users.includes(user)) {
@@ -97,7 +97,7 @@ export class People {
           this.#profiles.set(key, { user, isStale: false });
         }
       } catch (error) {
-        // Whoever is still shown is asked for again, unless the nodes do not want to hear it.
+        // Retry on the next use of each profile, unless the request was refused.
         for (const key of keys) {
           this.#profiles.set(key, { user: this.#profiles.get(key)?.user, isStale: !isRefusal(error) });
         }

@@ -1,4 +1,4 @@
-/** The later of two positions, such as `1.1.907`: numbers that are compared one after the other. */
+/** Returns the later of two positions, such as `1.1.907`, by comparing their numbers from left to right. */
 export function later(one: string, other: string): string {
   const [a, b] = [one, other].map((position) => position.split(".").map(Number));
   for (let place = 0; place < 3; place += 1) {

@@ -12,7 +12,7 @@ import type { Transfer } from "./transfer.js";
 import { type Request, type Stream, type Times, Transport } from "./transport.js";
 import type { Credentials, NewUser, Session } from "./types.js";
 
-/** `localStorage` is one. */
+/** Storage for the session, such as `localStorage`. */
 export interface TokenStorage {
   getItem(key: string): string | null | Promise<string | null>;
   setItem(key: string, value: string): void | Promise<void>;
@@ -20,33 +20,36 @@ export interface TokenStorage {
 }
 
 export interface QuorateOptions {
-  /** URLs of nodes, or of a proxy before them. Default: where the page comes from. */
+  /** The URLs of the nodes, or of a proxy in front of them. Default: the page's origin. */
   nodes?: readonly string[];
-  /** Keeps the session, so that a reload stays signed in. Default: only memory. Not used with `getJwt`. */
+  /**
+   * Where to store the session, so that the user stays signed in after a reload. Default: memory. Ignored with
+   * `getJwt`.
+   */
   storage?: TokenStorage;
   /**
-   * Where your app has its own sign-in: called at the start, before the session ends, and when it has ended, but not after
-   * `signOut()`.
+   * Returns a JWT, for apps with their own sign-in. Called at the start, before the session expires, and when it has
+   * ended, but not after `signOut()`.
    */
   getJwt?: () => Promise<string>;
-  /** A token that this client neither gets nor ends, such as root's. */
+  /** A fixed token, such as root's. The client neither renews nor revokes it. */
   token?: string;
-  /** Bounds a call with all its attempts. Default 30,000. */
+  /** The time limit for a call, including retries. Default 30,000. */
   deadlineMs?: number;
-  /** Bounds one attempt; then another node is asked. Default 5000. */
+  /** The time limit for one attempt, after which another node is tried. Default 5000. */
   attemptMs?: number;
-  /** For tests: decides which node is asked first, and how pauses vary. */
+  /** For tests: the random number generator that picks the first node and adds jitter to pauses. */
   random?: () => number;
 }
 
 const STORAGE_KEY = "quorate.session";
-/** The client prolongs a session with a new JWT when this part of it has passed. */
+/** The fraction of a session's remaining lifetime after which the client extends it with a new JWT. */
 const PROLONG_AFTER = 0.8;
 const PROLONG_PAUSE_MIN_MS = 1000;
-/** Longer timers end at once. */
+/** The longest delay that `setTimeout` supports. Longer timers fire immediately. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
-/** Repeating these changes nothing, so no node has to remember a key for a day. */
+/** Routes that are safe to repeat. They get no idempotency key, which nodes would have to store for a day. */
 const WITHOUT_KEY: readonly string[] = [
   "/v1/files/{file}/link",
   "/v1/presence",
@@ -59,8 +62,8 @@ const WITHOUT_KEY: readonly string[] = [
 ];
 
 /**
- * Calls every route of docs/API.md, typed, at whichever node answers. Subscribers hear when the session begins, is
- * renewed, or ends.
+ * A typed client for every route of docs/API.md, with failover between nodes. Subscribers are notified when the session
+ * starts, is renewed, or ends.
  */
 export class Quorate extends Store {
   readonly files: Files = new Files(this);
@@ -69,14 +72,14 @@ export class Quorate extends Store {
   readonly #times: Times;
   readonly #nodes: Nodes;
   readonly #transport: Transport;
-  /** With `getJwt`, the app knows who its user is. What is stored may be of somebody else. */
+  /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
   readonly #storage: TokenStorage | undefined;
   #session: Session | undefined;
-  /** Until the next sign-in or `resume()`. */
+  /** True from `signOut()` until the next sign-in or `resume()`. */
   #isSignedOut = false;
   #renewal: Promise<boolean> | undefined;
   #prolonging: ReturnType<typeof setTimeout> | undefined;
-  /** The state after the newest write. */
+  /** The position of this client's newest write. */
   #written = "";
 
   constructor(options: QuorateOptions = {}) {
@@ -90,7 +93,7 @@ export class Quorate extends Store {
     this.#transport = new Transport(this.#nodes, random);
   }
 
-  /** Undefined: nobody is signed in. */
+  /** The current session, or `undefined` if there is none. */
   get session(): Session | undefined {
     return this.#session;
   }
@@ -99,12 +102,12 @@ export class Quorate extends Store {
     return this.#session !== undefined || this.#options.token !== undefined;
   }
 
-  /** The URL of the node that answered last. */
+  /** The URL of the node that responded last. */
   get node(): string {
     return this.#nodes.preferred;
   }
 
-  /** Goes on with the session of `storage`, or signs in with `getJwt`. False: somebody has to sign in. */
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume(): Promise<boolean> {
     this.#isSignedOut = false;
     this.#session ??= await this.#stored();
@@ -117,19 +120,19 @@ export class Quorate extends Store {
     return this.isSignedIn;
   }
 
-  /** Begins a session. One that there was goes on without this client. */
+  /** Starts a new session. A previous session stays valid, but this client stops using it. */
   async signIn(credentials: Credentials): Promise<Session> {
     this.#isSignedOut = false;
     return this.#signIn(credentials);
   }
 
-  /** Makes an account and signs in. Nodes permit it with `--sign-up open`. */
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user: NewUser & { password: string }): Promise<Session> {
     await this.#send(this.#request("post", "/v1/users", { body: user }, undefined));
     return this.signIn({ user: user.user, password: user.password });
   }
 
-  /** Ends the session on all nodes. The client forgets it also when no node can be reached. */
+  /** Ends the session on all nodes. The client drops the session even if no node can be reached. */
   async signOut(): Promise<void> {
     const token = this.#session?.token;
     this.#isSignedOut = true;
@@ -138,7 +141,7 @@ export class Quorate extends Store {
       try {
         await this.#send(this.#request("delete", "/v1/sessions/current", {}, token));
       } catch (error) {
-        // An earlier attempt has ended it, or it was over.
+        // The session had already ended, possibly through an earlier attempt of this request.
         if (!hasCode(error, "unauthenticated")) {
           throw error;
         }
@@ -171,14 +174,14 @@ export class Quorate extends Store {
     return search(this, words, options);
   }
 
-  /** @internal A call that moves a file. A node may be silent for `moreMs` longer than in other calls. */
+  /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method: Method, path: string, input: AnyInput, transfer: Transfer, moreMs: number): Promise<Blob> {
     const request = { ...this.#request(method, path, input, undefined), transfer };
     const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
     return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
   }
 
-  /** @internal The beginning of an endless answer. */
+  /** @internal Opens a streaming response. */
   openStream(path: string, signal: AbortSignal): Promise<Stream> {
     return this.#signedIn((token) => this.#transport.open(this.#request("get", path, {}, token), this.#times, signal));
   }
@@ -187,7 +190,7 @@ export class Quorate extends Store {
     const text = await this.#send(this.#request("post", "/v1/sessions", { body: credentials }, undefined));
     const session = JSON.parse(text) as Session;
     if (this.#isSignedOut) {
-      // Somebody has signed out meanwhile, and that concerns this session too.
+      // `signOut()` was called during the sign-in, so end this session too.
       this.#session = session;
       await this.signOut();
     } else {
@@ -205,7 +208,7 @@ export class Quorate extends Store {
     const { wait_ms: waitMs = 0 } = (input.body ?? input.query ?? {}) as { wait_ms?: number };
     const { deadlineMs = this.#times.deadlineMs + waitMs, attemptMaxMs } = input;
     const times = { ...this.#times, waitMs, deadlineMs, attemptMaxMs };
-    // All attempts have the same key.
+    // All attempts use the same idempotency key.
     const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
     return (text === "" ? undefined : JSON.parse(text)) as Answer<M, P>;
   }
@@ -221,13 +224,13 @@ export class Quorate extends Store {
   #request(method: Method, template: string, input: AnyInput, token: string | undefined): Request {
     const { path, query, body } = input;
     const headers: Record<string, string> = {};
-    // It takes no key, and a late attempt would replace the URL that the caller got.
+    // Never retry creating an incoming hook: the route takes no key, and a late attempt would replace the returned URL.
     const isOnce = method === "post" && template === "/v1/rooms/{room}/incoming";
     if (body !== undefined) {
       headers["content-type"] = "application/json";
     }
     if (method === "get") {
-      // The node that answers may be behind the one that took the caller's last write.
+      // The node that responds may be behind the node that accepted this client's last write.
       if (query?.level === "local" && this.#written !== "") {
         headers["x-quorate-min-position"] = this.#written;
       }
@@ -247,7 +250,7 @@ export class Quorate extends Store {
     return withToken(request, token);
   }
 
-  /** Calls with the token, and again with a new one if that has ended and can be renewed. */
+  /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
   async #signedIn<T>(call: (token: string | undefined) => Promise<T>): Promise<T> {
     const session = this.#session;
     const token = session?.token ?? this.#options.token;
@@ -262,7 +265,7 @@ export class Quorate extends Store {
     }
   }
 
-  /** Whether there is a session after all, now that this token was refused. */
+  /** Returns whether a usable session exists after this token was refused, and renews the session if necessary. */
   async #hasSession(refused: string | undefined): Promise<boolean> {
     if (this.#session && this.#session.token !== refused) {
       return true;
@@ -276,7 +279,7 @@ export class Quorate extends Store {
   async #renew(): Promise<boolean> {
     if (this.#session) {
       try {
-        // A node that is behind refuses a new token, but not for long. This call waits for the cluster's answer.
+        // A lagging node may briefly refuse a new token. This linearizable read shows whether the session has ended.
         await this.#send(this.#request("get", "/v1/me", {}, this.#session.token));
         return true;
       } catch (error) {
@@ -304,13 +307,16 @@ export class Quorate extends Store {
     if (session) {
       await this.#storage?.setItem(STORAGE_KEY, JSON.stringify(session));
     } else if ((await this.#stored())?.token === before?.token) {
-      // Otherwise another tab has signed in since.
+      // Remove only this client's session. Another tab may have stored a newer one.
       await this.#storage?.removeItem(STORAGE_KEY);
     }
     this.notify();
   }
 
-  /** Asks how long the session lasts: this machine's clock may be wrong. If it fails, the next 401 renews the session. */
+  /**
+   * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
+   * wrong. If that fails, the next 401 renews the session.
+   */
   #prolongInTime(): void {
     clearTimeout(this.#prolonging);
     const { getJwt } = this.#options;
@@ -338,7 +344,7 @@ export class Quorate extends Store {
           },
           Math.min(waitMs, TIMER_MAX_MS),
         );
-        // In Node, nobody waits for this timer alone.
+        // In Node, this timer must not keep the process alive.
         (this.#prolonging as { unref?: () => void }).unref?.();
       }
     };

@@ -1,4 +1,4 @@
-/** 128 bits in hexadecimal. `crypto.randomUUID` would be missing on pages without https. */
+/** Returns 128 random bits in hexadecimal. `crypto.randomUUID` is not available on pages without https. */
 export function randomId(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

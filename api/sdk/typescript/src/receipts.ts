@@ -8,15 +8,15 @@ interface Reading {
   readonly read: number;
 }
 
-/** How far the members of a room have read, and what the user has to say about that. */
+/** Tracks how far a room's members have read, and reports the user's own read position. */
 export class Receipts {
   readonly #quorate: Quorate;
   readonly #path: { room: string };
   readonly #changed: () => void;
   #all: ReadonlyMap<string, Reading> = new Map();
-  /** The user has read up to here, … */
+  /** The seq up to which the user has read. */
   #toTell = 0;
-  /** … and the store knows it up to here. */
+  /** The read position that the cluster has confirmed. */
   #told = 0;
   #isTelling = false;
   isLoaded = false;
@@ -31,7 +31,7 @@ export class Receipts {
     return this.#all;
   }
 
-  /** The first 500 members. Rooms of more than 100 tell nobody how that goes on. */
+  /** Loads the receipts of the first 500 members. Rooms with more than 100 members send no updates afterwards. */
   async load(): Promise<void> {
     const { receipts } = await this.#quorate.get("/v1/rooms/{room}/receipts", {
       path: this.#path,
@@ -43,7 +43,7 @@ export class Receipts {
     }
   }
 
-  /** Nobody ever reads back, so the order does not matter. */
+  /** Applies a receipt. Receipts only move forward, so their order does not matter. */
   take({ user, delivered, read }: { user: string } & Reading): void {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
     if (delivered > before.delivered || read > before.read) {
@@ -53,14 +53,14 @@ export class Receipts {
     }
   }
 
-  /** Who says something has read what is before it, and no event tells that. */
+  /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
   sent({ sender, seq, thread, kind }: Message): void {
     if (this.isLoaded && thread === undefined && kind !== "system") {
       this.take({ user: sender, delivered: seq, read: seq });
     }
   }
 
-  /** The event was made before the store had heard how far the user has read. */
+  /** Returns whether the event predates the user's latest read position. */
   isOutdated(event: EventOf<"read">["data"]): boolean {
     return event.read < this.#toTell;
   }
@@ -74,7 +74,7 @@ export class Receipts {
     this.#toTell = this.#told;
   }
 
-  /** Tells the store what it does not know yet. After a failure the next connection of the feed calls this again. */
+  /** Sends the user's read position if it has advanced. After a failure, it is sent again when the feed reconnects. */
   async tell(): Promise<void> {
     if (this.#isTelling) {
       return;

@@ -10,15 +10,15 @@ import { type Page, Timeline } from "./timeline.js";
 import type { Pin, Summary } from "./types.js";
 import { OwnTyping, Typists } from "./typing.js";
 
-/** What a room needs of its chat. */
+/** The parts of the `Chat` that a room needs. */
 export interface RoomContext {
   readonly quorate: Quorate;
   readonly changes: Changes;
   readonly messagesMax: number;
   me(): Self;
-  /** What the list of rooms shows has changed. */
+  /** Called when data shown in the room list has changed. */
   summaryChanged(): void;
-  /** The room loads messages. */
+  /** Called when the room starts loading messages. */
   loads(room: Room): void;
 }
 
@@ -29,7 +29,7 @@ interface PageStart {
 }
 
 const PAGE = 50;
-/** Threads that a room keeps in memory; those that nobody subscribes to go first. */
+/** The maximum number of threads that a room keeps in memory. Only threads without subscribers are evicted. */
 const THREADS_MAX = 20;
 
 /** A room that the user is in, kept up to date by the feed. */
@@ -93,13 +93,13 @@ export class Room extends Store {
     return this.#summary.unread;
   }
 
-  /** How many of them mention the user; counted up to 100. */
+  /** How many unread messages mention the user, counted up to 100. */
   get mentions(): number {
     return this.#summary.mentions;
   }
 
   /**
-   * The loaded messages of the conversation, oldest first, then those that are on their way. Answers in threads are in
+   * The loaded messages, oldest first, followed by those that are still being sent. Thread replies are in
    * `thread(seq).messages`.
    */
   get messages(): readonly RoomMessage[] {
@@ -110,12 +110,12 @@ export class Room extends Store {
     return this.#messages;
   }
 
-  /** `loadOlder()` brings more. */
+  /** Whether `loadOlder()` can load more messages. */
   get hasOlder(): boolean {
     return this.#timeline.hasOlder;
   }
 
-  /** The messages end before the newest: `loadNewer()` brings more, `load()` returns to the newest. */
+  /** Whether there are messages after the loaded ones. `loadNewer()` loads more, and `load()` jumps to the newest. */
   get hasNewer(): boolean {
     return this.#timeline.hasNewer;
   }
@@ -124,7 +124,7 @@ export class Room extends Store {
     return this.#timeline.isLoading;
   }
 
-  /** Others who are typing. */
+  /** The other users who are typing. */
   get typing(): readonly string[] {
     return this.#typists.names;
   }
@@ -139,7 +139,10 @@ export class Room extends Store {
     return this.#pins ?? [];
   }
 
-  /** The other member of a direct room. The first use asks for it, and subscribers hear when it is there. */
+  /**
+   * The other member of a direct room. The first access starts loading it, and subscribers are notified when it
+   * arrives.
+   */
   get peer(): string | undefined {
     if (this.#summary.kind === "direct" && !this.#isPeerAsked) {
       this.#isPeerAsked = true;
@@ -148,7 +151,7 @@ export class Room extends Store {
     return this.#peer;
   }
 
-  /** Loads the newest messages, or those around one of them. */
+  /** Loads the newest messages, or the messages around the seq `around`. */
   async load({ around }: { around?: number } = {}): Promise<void> {
     await this.#load(`around ${around}`, "replace", { around });
   }
@@ -168,25 +171,28 @@ export class Room extends Store {
   }
 
   /**
-   * Shows the message at once, and sends it after those before it. Resolves when the store has it or it has failed:
-   * then its `state` is "failed".
+   * Shows the message immediately, and sends it after the earlier ones. Resolves when it is stored, or with `state`
+   * "failed" when sending has failed.
    */
   async send(message: string | Draft): Promise<RoomMessage> {
     this.#typing.sent();
     const sent = this.#outbox.add(typeof message === "string" ? { text: message } : message);
     if (this.#timeline.hasNewer) {
-      // Who sends wants to see it, after the newest messages.
+      // Jump to the newest messages, so that the user sees the one they just sent.
       this.load().catch(() => undefined);
     }
     return sent;
   }
 
-  /** Call it at each key: others hear it every 3 s, and no more once the message is there. */
+  /**
+   * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
+   * message clears the indicator.
+   */
   setTyping(isTyping = true): void {
     this.#typing.set(isTyping);
   }
 
-  /** The user has seen the messages up to this one, or all. Costs nothing where that is known already. */
+  /** Marks the messages up to `seq` as read, by default all. Sends no request if they are already marked. */
   markRead(seq = this.#summary.last_seq): void {
     const summary = this.#summary;
     if (seq <= summary.read) {
@@ -203,12 +209,12 @@ export class Room extends Store {
     await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path, body: { text } });
   }
 
-  /** Removes the content of a message for good. */
+  /** Permanently removes the content of a message. */
   async redact(seq: number): Promise<void> {
     await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}", { path: { room: this.name, seq } });
   }
 
-  /** `key` is an emoji or a short word. */
+  /** Adds a reaction. `key` is an emoji or a short word. */
   async react(seq: number, key: string): Promise<void> {
     const path = { room: this.name, seq, key };
     await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
@@ -231,7 +237,7 @@ export class Room extends Store {
     this.#pinsAsked += 1;
     const asked = this.#pinsAsked;
     const { pins } = await this.#context.quorate.get("/v1/rooms/{room}/pins", { path: { room: this.name } });
-    // A later question has the later answer.
+    // Ignore the response if a newer request has been sent.
     if (asked === this.#pinsAsked) {
       this.#pins = pins;
       this.#context.changes.add(this);
@@ -242,7 +248,7 @@ export class Room extends Store {
     return this.#receipts.load();
   }
 
-  /** No notifications from this room, or again. */
+  /** Turns this room's notifications off, or back on with `false`. */
   async mute(muted = true): Promise<void> {
     await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
   }
@@ -252,7 +258,7 @@ export class Room extends Store {
     await this.#context.quorate.delete("/v1/rooms/{room}/members/{user}", { path });
   }
 
-  /** The answers to a message that stand apart from the conversation. */
+  /** Returns the thread of replies to the message with this seq. */
   thread(seq: number): Thread {
     const thread = this.#threads.get(seq) ?? new Thread(this.#context, this.name, this.#outbox, seq);
     this.#threads.delete(seq);
@@ -272,13 +278,13 @@ export class Room extends Store {
     forgetUnwatched(this.#threads, 0);
   }
 
-  /** @internal The feed has a connection. */
+  /** @internal Resends unsent messages and receipts after the feed has connected. */
   connected(): void {
     void this.#outbox.send();
     void this.#receipts.tell();
   }
 
-  /** @internal The room as a new overview has it: the feed has left something out. */
+  /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
   async renew(summary: Summary): Promise<void> {
     this.#setSummary(summary);
     this.#outbox.forgetSent(summary.last_seq);
@@ -298,21 +304,21 @@ export class Room extends Store {
     await Promise.allSettled(again);
   }
 
-  /** @internal A summary that may be newer than the feed's position. */
+  /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
   refresh(summary: Summary): void {
     if (summary.last_seq >= this.#summary.last_seq) {
       this.#setSummary(summary);
     }
   }
 
-  /** @internal The room is over for the user. */
+  /** @internal Stops the room's activity, because the user has left it or the chat was closed. */
   end(): void {
     this.#outbox.end();
     this.#receipts.end();
     this.#typists.clear();
   }
 
-  /** @internal Takes in what the feed tells of this room. */
+  /** @internal Applies a feed event for this room. */
   take(event: FeedEvent): void {
     const me = this.#context.me();
     switch (event.event) {

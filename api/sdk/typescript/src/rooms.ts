@@ -13,29 +13,29 @@ export interface RoomsContext {
   readonly loadedRoomsMax: number;
   readonly messagesMax: number;
   me(): Self;
-  /** The list, or something that it shows. */
+  /** Called when the room list, or data shown in it, has changed. */
   changed(): void;
 }
 
-/** All that is unread, without muted rooms; `mentions` with them. */
+/** Unread totals. `rooms` and `unread` exclude muted rooms; `mentions` includes them. */
 export interface Unread {
   readonly rooms: number;
   readonly unread: number;
   readonly mentions: number;
 }
 
-/** Events that are kept for a room that is being asked for. If more come, the next message asks again. */
+/** The maximum number of events buffered while a room is loading. On overflow, the room is loaded again. */
 const MEANWHILE_MAX = 1000;
 
-/** The user's rooms, those with the newest messages first. */
+/** The user's rooms, most recently active first. */
 export class Rooms {
   readonly #context: RoomsContext;
   readonly #roomContext: RoomContext;
-  /** The least active first: a Map keeps the order in which rooms were put in. */
+  /** The rooms in insertion order, least recently active first. */
   readonly #rooms = new Map<string, Room>();
-  /** Rooms with messages, the latest last. */
+  /** The rooms with messages in memory, least recently loaded first. */
   readonly #loaded = new Map<string, Room>();
-  /** Rooms that are being asked for, with what the feed tells of them meanwhile. */
+  /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
   readonly #asked = new Map<string, { found: Promise<Room>; events: FeedEvent[] }>();
   #list: readonly Room[] | undefined;
   #unread: Unread | undefined;
@@ -80,12 +80,12 @@ export class Rooms {
     return this.#rooms.get(name);
   }
 
-  /** From memory, or from the store. Rejects if the user is not in the room. */
+  /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name: string): Promise<Room> {
     return this.#rooms.get(name) ?? this.#ask(name);
   }
 
-  /** The rooms of a new overview, the most active first. Those that were there before catch up by themselves. */
+  /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
   renew(summaries: readonly Summary[]): void {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
@@ -96,7 +96,7 @@ export class Rooms {
         continue;
       }
       if (room.isWatched) {
-        // It may have been too quiet for the overview, or have moved from one of its pages to another.
+        // The overview may have missed the room, because it is too inactive or moved between two pages.
         this.#rooms.set(room.name, room);
         void this.#renewAlone(room);
       } else {
@@ -116,7 +116,7 @@ export class Rooms {
     this.#changed();
   }
 
-  /** Takes in what the feed tells of a room. */
+  /** Applies a feed event to its room. */
   take(event: FeedEvent): void {
     if (!("room" in event.data)) {
       return;
@@ -142,7 +142,7 @@ export class Rooms {
         this.#changed();
       }
     } else if (event.event === "message") {
-      // It was too quiet to be kept in memory. What happened is in the answer.
+      // The room was too inactive to stay in memory. Load it; the response already reflects this message.
       this.#ask(name).catch(() => undefined);
     }
   }
@@ -176,7 +176,7 @@ export class Rooms {
     try {
       const summary = await this.#summary(name);
       if (!isCurrent()) {
-        // The user has left it, or there is another overview.
+        // The request is obsolete: the user has left the room, or a new overview has been loaded.
         return await this.find(name);
       }
       this.#asked.delete(name);

@@ -4,17 +4,19 @@ import type { Quorate } from "./quorate.js";
 export interface SearchOptions {
   room?: string;
   sender?: string;
-  /** A `Date`, or a time as RFC 3339 writes it. */
+  /** A `Date` or an RFC 3339 timestamp. */
   before?: Date | string;
   after?: Date | string;
   order?: "best" | "newest";
   limit?: number;
-  /** `next_cursor` of the page before, with the same words and options. */
+  /** The `next_cursor` of the previous page. Use it with the same words and options. */
   cursor?: string;
   signal?: AbortSignal;
 }
 
-/** Without `complete`, the node is still building its index or ran out of time, and there may be more to find. */
+/**
+ * A page of results. If `complete` is false, the node is still indexing or ran out of time, and results may be missing.
+ */
 export type SearchPage = Answer<"get", "/v1/search">;
 export type SearchResult = SearchPage["results"][number];
 

@@ -1,4 +1,4 @@
-/** An event is one message of at most 4 MiB, with room for the escapes of JSON. More means that something is wrong. */
+/** The maximum length of a frame. An event holds one message of at most 4 MiB, which JSON escapes can make longer. */
 const FRAME_LENGTH_MAX = 32 * 2 ** 20;
 
 export interface Frame {
@@ -7,7 +7,7 @@ export interface Frame {
   data: string;
 }
 
-/** Cuts Server-Sent Events into frames, however the text is split. Nodes end lines with LF, proxies perhaps with CRLF. */
+/** Parses Server-Sent Events from arbitrarily split text. Accepts LF, which nodes send, and CRLF, which proxies may. */
 export class SseDecoder {
   #rest = "";
   #event = "";
@@ -15,7 +15,7 @@ export class SseDecoder {
   #data: string[] = [];
   #length = 0;
 
-  /** The frames that the text completes. */
+  /** Appends text and returns the frames that it completes. */
   push(text: string): Frame[] {
     const lines = (this.#rest + text).split("\n");
     this.#rest = lines.pop() ?? "";

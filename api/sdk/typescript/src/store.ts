@@ -1,6 +1,6 @@
 /**
- * Something that changes. `subscribe` needs no `this`, and what the getters give stays the same object until it
- * changes, as React's `useSyncExternalStore` wants it.
+ * An observable object. `subscribe` is bound, and getters return the same object until it changes, as React's
+ * `useSyncExternalStore` requires.
  */
 export class Store {
   readonly #listeners = new Set<{ tell: () => void }>();
@@ -27,7 +27,7 @@ export class Store {
   }
 }
 
-/** Tells each store's listeners once after a batch of changes. */
+/** Batches changes, so that each store's listeners are notified once per batch. */
 export class Changes {
   readonly #changed = new Set<Store>();
   #batches = 0;
@@ -59,7 +59,7 @@ export class Changes {
   }
 }
 
-/** Forgets the entries that were not used for longest, except those that somebody subscribes to or that came last. */
+/** Evicts the least recently used entries until `max` remain. Keeps the newest entry and those with subscribers. */
 export function forgetUnwatched(stores: Map<unknown, Store>, max: number): void {
   const newest = [...stores.keys()].at(-1);
   for (const [key, store] of stores) {
@@ -72,7 +72,9 @@ export function forgetUnwatched(stores: Map<unknown, Store>, max: number): void 
   }
 }
 
-/** An error in the app's own function reaches the console, and does not stop the feed. */
+/**
+ * Runs one of the app's callbacks. An error is rethrown in a microtask, so it is reported but does not stop the feed.
+ */
 export function guarded(call: () => void): void {
   try {
     call();

@@ -2,12 +2,12 @@ import type { EventOf } from "./events.js";
 import { type Self, edited, redacted } from "./message.js";
 import type { Message, Summary } from "./types.js";
 
-/** Nodes count mentions up to here. */
+/** Nodes count mentions up to this limit. */
 const MENTIONS_MAX = 100;
 
 /**
- * The room after one more message, counted as docs/API.md says under "Keep count": a summary may have counted messages
- * that the feed brings only later.
+ * Returns the summary after a new message, following "Keep count" in docs/api/streams.md. A summary may already include
+ * messages that the feed delivers later.
  */
 export function withMessage(summary: Summary, message: Message, me: Self): Summary {
   const before = summary.last_message;
@@ -31,13 +31,13 @@ export function withMessage(summary: Summary, message: Message, me: Self): Summa
   };
 }
 
-/** What is unread, as a node has counted it. A node that is behind says what was so before. */
+/** Applies a node's unread counts, unless they are older than the summary because the node is behind. */
 export function withRead(summary: Summary, event: EventOf<"read">["data"]): Summary {
   const { read, unread, mentions, last_seq, muted } = event;
   return last_seq < summary.last_seq ? summary : { ...summary, read, unread, mentions, last_seq, muted };
 }
 
-/** Messages are counted by their events, so the room's own event does not say how many there are. */
+/** Applies a room event. Keeps `last_seq`, because messages are counted by their own events. */
 export function withRoom(summary: Summary, event: EventOf<"room">["data"]): Summary {
   if ("deleted" in event) {
     return summary;

@@ -9,9 +9,9 @@ import type { Message, ThreadPage } from "./types.js";
 
 const PAGE = 100;
 
-/** The answers to one message, kept up to date by the feed. */
+/** The replies to one message, kept up to date by the feed. */
 export class Thread extends Store {
-  /** The message that they answer. */
+  /** The seq of the message that started the thread. */
   readonly seq: number;
   readonly #context: RoomContext;
   readonly #path: { room: string; seq: number };
@@ -39,12 +39,12 @@ export class Thread extends Store {
     );
   }
 
-  /** The message that began the thread, after `load()`. */
+  /** The message that started the thread, available after `load()`. */
   get root(): Message | undefined {
     return this.#root;
   }
 
-  /** The loaded answers, oldest first, then those that are on their way. */
+  /** The loaded replies, oldest first, followed by those that are still being sent. */
   get messages(): readonly RoomMessage[] {
     const { messages } = this.#timeline;
     this.#messages ??= [...messages, ...this.#outbox.besides(messages)].filter(({ thread }) => thread === this.seq);
@@ -63,7 +63,7 @@ export class Thread extends Store {
     return this.#timeline.isLoading;
   }
 
-  /** Loads the first answers. */
+  /** Loads the first page of replies. */
   async load(): Promise<void> {
     await this.#load("first", "replace", undefined);
   }
@@ -74,16 +74,16 @@ export class Thread extends Store {
     }
   }
 
-  /** As `Room.send`, into this thread. */
+  /** Sends a reply to this thread, like `Room.send`. */
   async send(message: string | Draft): Promise<RoomMessage> {
     const answer = typeof message === "string" ? { text: message } : message;
     const sent = this.#outbox.add({ ...answer, thread: this.seq });
-    // Who sends wants to see it, after the newest answers.
+    // Load the remaining replies, so that the user sees their own after them.
     this.#loadRest().catch(() => undefined);
     return sent;
   }
 
-  /** The user has seen all answers. */
+  /** Marks all replies as read. */
   async markRead(): Promise<void> {
     if (this.#unread > 0) {
       this.#unread = 0;
@@ -149,7 +149,7 @@ export class Thread extends Store {
       if (!hasCode(error, "not_found")) {
         throw error;
       }
-      // A thread begins with its first answer.
+      // A thread does not exist until its first reply, so return an empty one.
       const message = await quorate.get("/v1/rooms/{room}/messages/{seq}", { path: this.#path });
       return { message, messages: [], replies: 0, last_seq: 0, read: 0, unread: 0 };
     }

@@ -1,4 +1,4 @@
-/** Ends early, with the signal's reason, when it is aborted. */
+/** Waits for `ms` milliseconds. Throws the signal's reason as soon as the signal aborts. */
 export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   signal?.throwIfAborted();
   await new Promise<void>((resolve) => {
@@ -13,14 +13,14 @@ export async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   signal?.throwIfAborted();
 }
 
-/** Calls the listener when a browser has a network again, until the returned function is called. */
+/** Calls the listener when the browser comes back online, until the returned function is called. */
 export function whenOnline(listener: () => void): () => void {
   const page: Partial<Pick<Window, "addEventListener" | "removeEventListener">> = globalThis;
   page.addEventListener?.("online", listener);
   return () => page.removeEventListener?.("online", listener);
 }
 
-/** Calls the listener when a browser freezes the page or lets it go on, until the returned function is called. */
+/** Calls the listener when the browser freezes or resumes the page, until the returned function is called. */
 export function whenFrozen(listener: (isFrozen: boolean) => void): () => void {
   const page: Partial<Pick<Window, "document">> = globalThis;
   const listening = new AbortController();

@@ -18,12 +18,12 @@ export interface Page {
   readonly hasNewer: boolean;
 }
 
-/** Events that are kept for a page that is on its way. If more come, the page is asked for again. */
+/** The maximum number of events buffered while a page is loading. On overflow, the page is loaded again. */
 const MEANWHILE_MAX = 1000;
 
 /**
- * A window on the messages of a room or thread, in their order. The feed keeps it up to date: new messages join it for
- * as long as it reaches to the newest.
+ * A contiguous range of the messages of a room or thread, kept up to date by the feed. New messages are appended only
+ * while the range includes the newest message.
  */
 export class Timeline {
   readonly #me: () => Self;
@@ -31,14 +31,14 @@ export class Timeline {
   readonly #changed: () => void;
   #messages: readonly StoredMessage[] = [];
   #loading: { what: string; done: Promise<void> } | undefined;
-  /** Events that came while a page was on its way: the page may be older. */
+  /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
   #meanwhile: MessageEvent[] = [];
 
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
 
-  /** `max`: when there would be more messages, those at the other end go, and can be loaded again. */
+  /** `max` is the maximum number of messages. Loading more evicts those at the opposite end. */
   constructor(me: () => Self, max: number, changed: () => void) {
     this.#me = me;
     this.#max = max;
@@ -59,13 +59,13 @@ export class Timeline {
     this.#changed();
   }
 
-  /** The feed has left something out: new messages do not join before the next page. */
+  /** Stops appending new messages until the next page is loaded, because the feed has missed events. */
   detach(): void {
     this.hasNewer = this.isLoaded;
     this.#changed();
   }
 
-  /** Loads one page at a time. `what` names the page: calls for the same one share it. */
+  /** Loads one page at a time. `what` identifies the page, so that concurrent calls for it share one request. */
   async load(what: string, join: "replace" | "before" | "after", ask: () => Promise<Page>): Promise<void> {
     while (this.#loading) {
       const { what: other, done } = this.#loading;
@@ -144,7 +144,7 @@ export class Timeline {
       this.#replace(message.thread, (root) => answered(root, message));
     }
     if (message.seq <= (this.#messages.at(-1)?.seq ?? 0)) {
-      // It was loaded before the feed came to it, and may be newer.
+      // A page already contained this message, possibly in a newer version.
       return;
     }
     if (this.isLoaded && !this.hasNewer) {

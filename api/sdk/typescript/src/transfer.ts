@@ -1,4 +1,4 @@
-// Requests and answers whose bodies take long. Each says when bytes move, so that only silence counts as a failure.
+// File uploads and downloads. They report progress, so that only a stalled transfer times out.
 
 /** Sends one attempt, in place of `fetch`. */
 export type Transfer = (url: string, attempt: Attempt, moved: () => void) => Promise<Response>;
@@ -9,10 +9,10 @@ interface Attempt extends RequestInit {
   signal: AbortSignal;
 }
 
-/** Begins again at 0 with another node. `total` is 0 where a proxy does not tell it. */
+/** Reports progress. `bytes` restarts at 0 on a retry. `total` is 0 if a proxy has removed `Content-Length`. */
 export type Progress = (bytes: number, total: number) => void;
 
-/** Progress is told in these steps. A `Blob` in memory would stream as one piece. */
+/** The chunk size for uploads, and so for progress reports. An in-memory `Blob` would otherwise stream as one chunk. */
 const PIECE_BYTES = 64 * 1024;
 
 export function sending(content: Blob, progress: Progress): Transfer {
@@ -46,7 +46,9 @@ export function receiving(progress: Progress): Transfer {
   };
 }
 
-/** The `fetch` of browsers tells no progress, and streams a request only over HTTP/2. */
+/**
+ * Uses `XMLHttpRequest`, because a browser's `fetch` reports no upload progress and streams requests only over HTTP/2.
+ */
 async function sendInBrowser(
   url: string,
   attempt: Attempt,
@@ -92,7 +94,7 @@ function sendAsStream(url: string, attempt: Attempt, content: Blob, sent: (bytes
       sent(bytes);
     },
   });
-  // With the length, a node refuses what is too large at once.
+  // Send the length, so that a node can refuse an oversized file immediately.
   const headers = { ...attempt.headers, "content-length": String(content.size) };
   // Node keeps a copy of the whole body if it might have to follow a redirect.
   const streamed = { duplex: "half", redirect: "error", window: null } as const;

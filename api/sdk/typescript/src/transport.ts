@@ -4,57 +4,57 @@ import type { Problem } from "./types.js";
 import { sleep } from "./time.js";
 import type { Transfer } from "./transfer.js";
 
-/** A node gets so much less time than the client waits, so that its own words about a time-out arrive. */
+/** The node's time-out is this much shorter than the client's, so that the node's own time-out error arrives first. */
 const GRACE_MS = 500;
 /** The largest `Request-Timeout-Ms` that nodes accept. */
 const REQUEST_TIMEOUT_MAX_MS = 60_000;
-/** Nodes check these before they look up the key, so they say nothing about an earlier attempt. */
+/** Statuses that nodes send before looking up the idempotency key. They say nothing about an earlier attempt. */
 const CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
-/** These concern one node, and another may serve at once: `Retry-After` would be longer than a failover takes. */
+/** Errors specific to one node. Their `Retry-After` is ignored, because it is longer than a failover takes. */
 const ABOUT_ONE_NODE: readonly string[] = ["no_leader", "not_ready", "shutting_down"];
-/** In so many attempts, the time in which a file moves is added to the deadline. After that it counts. */
+/** The number of attempts whose transfer time extends the deadline. Later attempts count against the deadline. */
 const TRANSFERS_MAX = 5;
 
-/** One logical request. All its attempts send the same, and repeating it must be safe. */
+/** One logical request. Every attempt sends the same data, so it must be safe to repeat. */
 export interface Request {
   readonly method: string;
-  /** With the query, encoded. */
+  /** The encoded path, including the query. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
-  /** The exception: it is not repeated after an attempt that may have been applied. */
+  /** If true, the request is not safe to repeat, and is not retried after an attempt that may have been applied. */
   readonly isOnce?: boolean;
-  /** For a file, in either direction. */
+  /** Set for a file upload or download. */
   readonly transfer?: Transfer;
 }
 
 export interface Times {
-  /** Bounds a call with all its attempts and pauses. */
+  /** The time limit for the call, including all attempts and pauses. */
   readonly deadlineMs: number;
-  /** Bounds one attempt. */
+  /** The time limit for one attempt. */
   readonly attemptMs: number;
-  /** The request asks the node to wait so long, and each attempt may take that much longer. */
+  /** The request's `wait_ms`. Each attempt may take this much longer. */
   readonly waitMs?: number;
-  /** Bounds one attempt together with its grace. */
+  /** An upper limit for one attempt, including `GRACE_MS`. */
   readonly attemptMaxMs?: number;
 }
 
 export interface Stream {
   readonly chunks: ReadableStreamDefaultReader<Uint8Array>;
   close(): void;
-  /** The stream broke: the next one opens at another node, if there is one. */
+  /** Reports that the stream broke, so that the next one opens on another node if there is one. */
   lost(): void;
 }
 
-/** Why there has to be another attempt. */
+/** A failed attempt that should be retried. */
 interface Again {
   readonly problem: Pick<Problem, "detail"> & Partial<Problem>;
   readonly retryAfterMs: number;
-  /** This attempt may have been applied. */
+  /** Whether the attempt may have been applied. */
   readonly uncertain: boolean;
 }
 
-/** Sends a request to one node after another until it is settled or the deadline has passed. */
+/** Sends a request to one node after another until it succeeds, is refused, or reaches its deadline. */
 export class Transport {
   readonly #nodes: Nodes;
   readonly #random: () => number;
@@ -64,7 +64,7 @@ export class Transport {
     this.#random = random;
   }
 
-  /** The answer, with its whole body in `text`. */
+  /** Sends the request, and returns the response's headers and its whole body as text. */
   async call(request: Request, times: Times, signal?: AbortSignal): Promise<{ headers: Headers; text: string }> {
     return this.#perform(request, times, signal, async (response) => ({
       headers: response.headers,
@@ -72,12 +72,12 @@ export class Transport {
     }));
   }
 
-  /** As `call`, for an answer that need not be text. */
+  /** Like `call`, but returns the body as a `Blob`. */
   async blob(request: Request, times: Times, signal?: AbortSignal): Promise<Blob> {
     return this.#perform(request, times, signal, (response) => response.blob());
   }
 
-  /** An answer that goes on: only its beginning has to come in time. */
+  /** Opens a streaming response. The time limits apply only until its headers arrive. */
   async open(request: Request, times: Times, signal: AbortSignal): Promise<Stream> {
     return this.#perform(request, times, signal, (response, abort, node) => {
       if (!response.body) {
@@ -122,12 +122,12 @@ export class Transport {
       if (pauseMs > 0) {
         await sleep(pauseMs, signal);
         pauseMs = 0;
-        // Other requests may have learnt more meanwhile.
+        // Choose again, because other requests may have found a working node during the pause.
         continue;
       }
       const answerMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
       const budgetMs = Math.min(answerMs + pollMs, leftMs);
-      // The node adds the wait by itself.
+      // This excludes `wait_ms`, which the node adds itself.
       const nodeMs = nodeTimeMs(answerMs);
       const began = performance.now();
       let movedAt = began;
@@ -147,7 +147,7 @@ export class Transport {
       }
       const { problem, retryAfterMs } = outcome.again;
       uncertain ||= outcome.again.uncertain;
-      // Why a living node cannot serve says more than that another one is dead.
+      // Prefer an error from a running node to a connection error, because it is more informative.
       if (problem.code !== undefined || last.code === undefined) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
       }
@@ -155,7 +155,7 @@ export class Transport {
         throw new QuorateError({ ...last, outcome: "unknown" });
       }
       if (problem.code === "rate_limited") {
-        // The caller asks too much, wherever it asks.
+        // The rate limit applies to the caller, so pause instead of switching nodes.
         pauseMs = Math.max(retryAfterMs, pauseAfter(throttled++, this.#random()));
       } else {
         this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
@@ -202,7 +202,7 @@ export class Transport {
       }
       const problem = await problemOf(response);
       const { status } = response;
-      // A full disk waits for a person, not for another attempt.
+      // 507 (disk full) needs an operator, so retrying does not help.
       if ((status < 500 && status !== 408 && status !== 429) || status === 507) {
         return { refused: problem };
       }
@@ -214,7 +214,7 @@ export class Transport {
       return { again: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
       if (request.transfer) {
-        // A refusal may come before the whole file is sent.
+        // Abort the transfer, because a refusal may arrive before the whole file is sent.
         stop();
       }
       clearTimeout(timer);
@@ -224,19 +224,22 @@ export class Transport {
 }
 
 function nodeTimeMs(budgetMs: number): number {
-  // With little time left the node gets half of it.
+  // If little time is left, the node gets half of it.
   const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
   return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
 }
 
-/** The key makes a node answer what was decided the first time. Any other refusal leaves that open. */
+/**
+ * Builds the error for a refusal. If an earlier attempt may have been applied, the outcome is `unknown`, unless the
+ * node has checked the idempotency key.
+ */
 function settled(request: Request, problem: Problem, uncertain: boolean): QuorateError {
   const isKeyed = "idempotency-key" in request.headers;
   const isOpen = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
   return new QuorateError(isOpen ? { ...problem, outcome: "unknown" } : problem);
 }
 
-/** A proxy between client and node may answer without a problem document. */
+/** Parses the problem document, or builds one if there is none, as in a response from a proxy. */
 async function problemOf(response: Response): Promise<Problem> {
   const text = await response.text();
   try {
@@ -245,7 +248,7 @@ async function problemOf(response: Response): Promise<Problem> {
       return problem as Problem;
     }
   } catch {
-    // Not JSON: it is described below.
+    // The body is not JSON. Build a problem document below.
   }
   const isRefused = response.status < 500;
   return {
@@ -265,7 +268,7 @@ function retryAfter(headers: Headers): number {
   return Number.isFinite(seconds) ? seconds * 1000 : 0;
 }
 
-/** Node says why a request has failed; browsers do not. */
+/** Returns whether the connection was refused. Only Node reports this; browsers hide the cause. */
 function wasNeverConnected(error: unknown): boolean {
   const cause = error instanceof Error ? (error.cause as { code?: unknown } | undefined) : undefined;
   return cause?.code === "ECONNREFUSED";

@@ -2,7 +2,7 @@ import type { components } from "./schema.js";
 
 type Schemas = components["schemas"];
 
-/** `device` is a label, for people who look where they are signed in. */
+/** The body of a sign-in request. `device` is a label that helps users recognize their sessions. */
 export type Credentials = Schemas["SignIn"];
 export type Invitation = Schemas["Invitation"];
 export type Me = Schemas["Me"];

@@ -1,8 +1,8 @@
-/** Others forget that somebody is typing after this time, unless they hear it again. */
+/** A typing indicator expires after this time unless it is repeated. */
 const FORGOTTEN_AFTER_MS = 6000;
 const SAID_EVERY_MS = 3000;
 
-/** Who else is typing in a room. */
+/** Tracks which other users are typing in a room. */
 export class Typists {
   readonly #changed: () => void;
   readonly #timers = new Map<string, ReturnType<typeof setTimeout>>();
@@ -35,10 +35,10 @@ export class Typists {
   }
 }
 
-/** Says that the user is typing, as often as others need to hear it. */
+/** Reports that the user is typing, just often enough to keep the indicator from expiring. */
 export class OwnTyping {
   readonly #say: (isTyping: boolean) => Promise<unknown>;
-  /** Undefined: others do not think that the user is typing. */
+  /** When typing was last reported. `undefined` if the user is not shown as typing. */
   #saidAt: number | undefined;
 
   constructor(say: (isTyping: boolean) => Promise<unknown>) {
@@ -50,12 +50,12 @@ export class OwnTyping {
     const isDue = isTyping ? now - (this.#saidAt ?? -Infinity) >= SAID_EVERY_MS : this.#saidAt !== undefined;
     if (isDue) {
       this.#saidAt = isTyping ? now : undefined;
-      // It is worth nothing later, so nobody repeats it.
+      // Ignore a failure, because a late typing indicator is useless.
       this.#say(isTyping).catch(() => undefined);
     }
   }
 
-  /** A message ends it without a word. */
+  /** Resets the state without a request, because sending a message clears the indicator. */
   sent(): void {
     this.#saidAt = undefined;
   }

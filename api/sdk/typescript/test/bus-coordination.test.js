@@ -10,7 +10,7 @@ import { all, eventually, newBus, newName, newRoom, nextWhere, startConsumer } f
 
 const SLOW = { timeout: 30_000 };
 const TTL_MS = 1500;
-/** Longer than a test may take: nothing that happens in time is due to a heartbeat or an expiry. */
+/** Longer than a test's time-out, so that no heartbeat or expiry can make a test pass. */
 const NEVER_MS = 600_000;
 
 let cluster;
@@ -32,7 +32,7 @@ async function kept(t, taking) {
   return guard;
 }
 
-/** Returns when a ttl has passed on the nodes' clock. */
+/** Waits until `ttl_ms` has passed on the nodes' clock. */
 async function outlast(t, ttl_ms) {
   const collection = "clocks";
   const key = newName();
@@ -90,7 +90,7 @@ test("a guard that reaches no node gives up before the next holder gets the lock
   const first = await (await newBus(cluster, { nodes: [line.url] })).lock(name, { ttlMs: TTL_MS });
   line.isCut = true;
   line.cut();
-  // This one waits for longer than its own ttl.
+  // The second client waits for longer than its own ttl.
   const second = await kept(t, bus.lock(name, { ttlMs: TTL_MS - 500, waitMs: Infinity }));
   assert.equal(first.signal.reason?.code, "lock_lost");
   assert.ok(second.isHeld);
@@ -205,7 +205,7 @@ test("a transaction applies one branch, whole or not at all; a list has all page
   );
 });
 
-// The last test: it leaves two nodes.
+// This test must be last, because it kills a node.
 test("consumers, guards, waiters and watchers go on when the leader is killed", SLOW, async (t) => {
   const leader = await cluster.leader();
   const urls = [cluster.urls[leader - 1], ...cluster.urls];

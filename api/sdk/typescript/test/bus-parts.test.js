@@ -1,4 +1,4 @@
-// What the bus has that needs no node.
+// Unit tests for the parts of the bus that need no node.
 
 import assert from "node:assert/strict";
 import { createHmac } from "node:crypto";

@@ -11,7 +11,7 @@ import { startLine } from "./line.js";
 import { all, eventually, newBus, newName, newRoom, startConsumer } from "./service.js";
 
 const SLOW = { timeout: 30_000 };
-/** Longer than a test may take: whatever comes again in time was given back or asked for again. */
+/** Longer than a test's time-out, so that no redelivery in a test is caused by the visibility time-out. */
 const NEVER_MS = 600_000;
 
 let cluster;
@@ -133,7 +133,7 @@ test("deliveries whose answer was lost come at once, even after the call's deadl
   const line = await startLine(cluster.urls[0]);
   t.after(() => line.close());
   const far = await newBus(cluster, { nodes: [line.url] });
-  // Each call ends at its first failure, as it would after a long outage.
+  // Make each call hit its deadline after the first failure, as it would during a long outage.
   const post = far.quorate.post.bind(far.quorate);
   far.quorate.post = (path, input) => post(path, line.losesAnswers ? { ...input, deadlineMs: 100 } : input);
   const get = far.quorate.get.bind(far.quorate);

@@ -14,7 +14,7 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-/** Somebody new, signed in; closed after the test. `first` is the node that the client begins with. */
+/** Signs up a new user, whose chat is closed after the test. `first` is the index of the node to try first. */
 async function signUp(t, { first = 0, name = `person-${(people += 1)}`, ...options } = {}) {
   const nodes = [...cluster.urls.slice(first), ...cluster.urls.slice(0, first)];
   const chat = new Chat({ nodes, random: () => 0, ...options });
@@ -23,7 +23,7 @@ async function signUp(t, { first = 0, name = `person-${(people += 1)}`, ...optio
   return chat;
 }
 
-/** A public room with these people. The first owns it. */
+/** Joins these users to a public room, which the first one creates and owns. */
 async function meet(name, ...chats) {
   const rooms = [];
   for (const chat of chats) {
@@ -68,14 +68,14 @@ test("a reload stays signed in until the session ends", async (t) => {
   assert.equal(reloaded.me.user, first.quorate.session.user);
   await until(reloaded, () => reloaded.status === "online");
 
-  // Signed out elsewhere: the open feed ends too.
+  // Ending the session from elsewhere also ends the open feed.
   const { session, user } = reloaded.quorate.session;
   await cluster.root.delete("/v1/sessions/{session}", { path: { session }, query: { user } });
   await until(reloaded, () => reloaded.status === "signed-out");
   assert.equal(kept.size, 0);
   assert.equal(await new Chat(options).resume(), false);
 
-  // Two tabs, two users: who signs out leaves the other's session.
+  // With two users in two tabs, signing one out keeps the other's stored session.
   const [ann, bob] = [await signUp(t, options), await signUp(t, options)];
   await ann.signOut();
   assert.equal(JSON.parse(kept.get("quorate.session")).user, bob.me.user);
@@ -117,7 +117,7 @@ test("two people chat while the leader is killed: nothing is lost or doubled, an
     );
   }
   assert.deepEqual(texts(rooms[0]), texts(rooms[1]));
-  // The answer to the last request may come before the event.
+  // The response to the last request may arrive before its event.
   await until({ subscribe: (look) => bob.on("message", look) }, () => heard.length >= 80);
   assert.deepEqual(
     heard,
@@ -134,7 +134,7 @@ test("a message is shown at once, fails without a node, and is stored once when 
   const [room] = await meet("optimism", ann);
   await room.load();
 
-  // The node stores it, and nobody hears that.
+  // The node stores the message, but its response is lost.
   line.losesAnswers = true;
   const sending = [room.send("one"), room.send("two")];
   assert.deepEqual(
@@ -150,7 +150,7 @@ test("a message is shown at once, fails without a node, and is stored once when 
   const { messages } = await cluster.root.get("/v1/rooms/{room}/messages", { path: { room: "optimism" } });
   assert.deepEqual([messages.length, two.state], [1, "failed"], "the second must not overtake the first");
 
-  // Nobody has to look after them.
+  // The failed messages are resent automatically.
   line.losesAnswers = false;
   await until(room, () => room.messages.length === 2 && room.messages.every(({ state }) => state === "sent"));
   assert.deepEqual(
@@ -225,7 +225,7 @@ test("others see who is typing, until the message is there", async (t) => {
 
 test("presence is told of those whom the app watches", async (t) => {
   const [bob, ann] = [await signUp(t, { first: 1 }), await signUp(t)];
-  // Her feed is being opened.
+  // Ann's feed is still being opened at this point.
   ann.watchPresence([bob.me.user]);
   await until(ann, () => ann.presence(bob.me.user)?.state === "online");
   await bob.quorate.put("/v1/presence", { body: { state: "away", status: "lunch" } });
@@ -292,7 +292,7 @@ test("edits, redactions, reactions and pins reach everybody", async (t) => {
   await until(his, () => his.messages[0].reactions[0]?.count === 1);
   assert.equal(his.messages[0].reactions[0].mine, false);
 
-  // A page shows what the feed has told.
+  // A freshly loaded page of history matches the state built from the feed.
   const [loaded] = await meet("changes", await signUp(t));
   await loaded.load();
   const shown = ({ seq, text, reactions }) => ({ seq, text, reactions });
@@ -413,7 +413,7 @@ test("closing and going on at once, as React does in development, leaves one use
     ["strict"],
   );
 
-  // What waits is not sent in the name of the next one.
+  // Pending messages are not sent as the next user.
   const [room] = ann.rooms;
   const sending = numbers(1, 100).map((text) => room.send(text));
   await ann.signIn({ user: bob.me.user, password: "correct horse" });

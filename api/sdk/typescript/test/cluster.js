@@ -1,4 +1,4 @@
-// Real nodes on loopback. QUORATE_BIN names the program.
+// Starts real nodes on loopback. QUORATE_BIN is the path of the binary.
 
 import { spawn } from "node:child_process";
 import { openSync, writeFileSync } from "node:fs";
@@ -10,18 +10,21 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Quorate } from "../dist/index.js";
 
 export const ROOT_TOKEN = "root-token-of-the-tests-0123456789abcdef";
-/** Generous: only something broken takes longer. */
+/** A generous limit, exceeded only if something is broken. */
 const READY_MS_MAX = 30_000;
 
-/** Somebody else may take a port before a node does. */
+/** The maximum number of start attempts. Another process may take a port before a node binds it. */
 const STARTS_MAX = 5;
 
-// These would end the tests without the event `exit`, on which the nodes end.
+// By default these signals end the process without the `exit` event, whose handler kills the nodes.
 for (const signal of ["SIGINT", "SIGTERM"]) {
   process.once(signal, (_, number) => process.exit(128 + number));
 }
 
-/** Starts a cluster with accounts. `settings` are options of `quorate serve`, `files` lie beside the nodes' data. */
+/**
+ * Starts a cluster with authentication on. `settings` are flags for `quorate serve`, and `files` are written to the
+ * nodes' working directory.
+ */
 export async function startCluster(options) {
   for (let starts = 1; ; starts += 1) {
     try {
@@ -36,7 +39,7 @@ export async function startCluster(options) {
 
 async function start({ nodes = 3, settings = [], files = {} } = {}) {
   if (!process.env.QUORATE_BIN) {
-    throw new Error("QUORATE_BIN: name the program `quorate`");
+    throw new Error("QUORATE_BIN: set it to the path of the `quorate` binary");
   }
   const program = resolve(process.env.QUORATE_BIN);
   const directory = await mkdtemp(join(tmpdir(), "quorate-client-"));
@@ -51,7 +54,7 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
 
   const cluster = {
     urls,
-    /** The administrator. */
+    /** A client with root's token. */
     root: new Quorate({ nodes: urls, token: ROOT_TOKEN }),
 
     start(id) {
@@ -92,7 +95,7 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
       }
     },
 
-    /** As a crash would. */
+    /** Kills a node with SIGKILL, to simulate a crash. */
     async kill(id) {
       const { child, ended } = processes.get(id);
       processes.delete(id);
@@ -100,7 +103,7 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
       await ended;
     },
 
-    /** There is none during an election. */
+    /** Returns the leader's id, and waits for one if an election is in progress. */
     async leader() {
       const end = Date.now() + READY_MS_MAX;
       for (;;) {
@@ -121,7 +124,7 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
     },
   };
 
-  // Also when the tests end in the middle.
+  // Kill the nodes even if the tests are interrupted.
   process.on("exit", () => {
     for (const { child } of processes.values()) {
       child.kill("SIGKILL");

@@ -3,12 +3,15 @@ import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** A web hook at `url`, and a push service for `subscription`, on loopback. `next()` gives the next notification. */
+/**
+ * Starts a webhook receiver at `url` and a fake push service for `subscription`, on loopback. `next()` returns the next
+ * notification.
+ */
 export async function startEndpoint(t) {
   const keys = createECDH("prime256v1");
   const [own, auth] = [keys.generateKeys(), randomBytes(16)];
 
-  /** RFC 8291, for one record. */
+  /** Decrypts a single-record message (RFC 8291). */
   const decrypt = (body) => {
     const [salt, theirs] = [body.subarray(0, 16), body.subarray(21, 86)];
     const info = Buffer.concat([Buffer.from("WebPush: info\0"), own, theirs]);

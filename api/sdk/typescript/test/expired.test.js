@@ -7,7 +7,7 @@ import { until } from "./until.js";
 
 let cluster;
 
-// A node that forgets at once what happened.
+// The node keeps almost no journal, so positions expire quickly.
 before(async () => {
   cluster = await startCluster({ nodes: 1, settings: ["--journal-age-max-s", "1", "--journal-changes-max", "1"] });
 });
@@ -34,7 +34,7 @@ test("whoever was away for too long begins again with the overview", { timeout: 
   await until(ann, () => ann.status === "connecting");
   await his.edit(1, "uno");
   await his.send("two");
-  // The node looks some times a second for what it may forget, and always keeps the newest changes.
+  // Write until the position expires. The node trims its journal a few times a second, but keeps the newest changes.
   const { position } = await bob.quorate.get("/v1/overview");
   const isKept = async () => {
     await bob.quorate.put("/v1/me/data/{name}", { path: { name: "draft" }, body: { value: Math.random() } });

@@ -18,7 +18,7 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-/** As the back end of an app would make it. */
+/** Creates a JWT, as an app's back end would. */
 function jwtOf(user) {
   const encode = (part) => Buffer.from(JSON.stringify(part)).toString("base64url");
   const exp = Math.floor(Date.now() / 1000) + LIFETIME_S;
@@ -28,7 +28,7 @@ function jwtOf(user) {
 }
 
 test("an app with its own sign-in prolongs the session, and begins another when it has ended", async (t) => {
-  // The client waits for most of the hour. Here that takes a second.
+  // The client would wait most of an hour before extending the session. Shorten that timer to a second.
   const { setTimeout } = globalThis;
   const isMost = (ms) => ms > LIFETIME_S * 500 && ms < LIFETIME_S * 900;
   t.mock.method(globalThis, "setTimeout", (task, ms, ...more) => setTimeout(task, isMost(ms) ? 1000 : ms, ...more));
@@ -62,7 +62,7 @@ test("an app with its own sign-in says who the user is, and signing out lasts un
   await before.resume();
   before.close();
 
-  // Somebody else signs in to the app, on a page without chat.
+  // Another user signs in to the app, on a page without the chat.
   user = "bob";
   const chat = new Chat(options);
   t.after(() => chat.close());

@@ -1,6 +1,6 @@
 import { connect, createServer } from "node:net";
 
-/** A line to a node that can be cut. */
+/** Starts a TCP proxy to a node that can drop connections and responses. */
 export async function startLine(url) {
   const { hostname, port } = new URL(url);
   const sockets = new Set();
@@ -33,13 +33,13 @@ export async function startLine(url) {
   await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
   const line = {
     url: `http://127.0.0.1:${server.address().port}`,
-    /** New connections end at once. */
+    /** If true, new connections are closed immediately. */
     isCut: false,
-    /** Requests arrive, and the connection ends instead of an answer. */
+    /** If true, requests reach the node, but the connection is closed instead of delivering the response. */
     losesAnswers: false,
-    /** Requests arrive, and nothing comes back. */
+    /** If true, requests reach the node, but responses are discarded. */
     isSilent: false,
-    /** Ends the connections that there are. */
+    /** Closes all open connections. */
     cut() {
       for (const socket of sockets) {
         socket.destroy();

@@ -2,7 +2,7 @@ import { Chat } from "../dist/index.js";
 
 let people = 0;
 
-/** Somebody new, signed in, who begins with the first of these nodes; closed after the test. */
+/** Signs up a new user, whose client tries the first of these nodes first and is closed after the test. */
 export async function newPerson(t, nodes, options = {}) {
   const chat = new Chat({ nodes, random: () => 0, ...options });
   t.after(() => chat.close());

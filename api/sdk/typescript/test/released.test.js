@@ -1,5 +1,6 @@
-// The program that was written against a released client runs unchanged. `npm run check` checks its types against the
-// sources; `npm test` compiles it against the built package. jepsen-like-tests/released/SHA256SUMS guards it.
+// Checks that a program written against a released client still runs unchanged. `npm run check` type-checks it against
+// the sources, and `npm test` compiles it against the built package. Its checksum in
+// jepsen-like-tests/released/SHA256SUMS prevents edits.
 
 import { test } from "node:test";
 import { ROOT_TOKEN, startCluster } from "./cluster.js";

@@ -3,12 +3,12 @@ import { Bus } from "../dist/index.js";
 
 let names = 0;
 
-/** A name that no other test of the file uses. It has to be encoded in paths and headers. */
+/** Returns a name that is unique within the test file and needs encoding in paths and headers. */
 export function newName() {
   return `茶#${(names += 1)};%`;
 }
 
-/** The token of a new user with the role `service`. */
+/** Creates a user with the role `service` and returns a token for it. */
 export async function serviceToken({ root }) {
   const user = `service-${(names += 1)}`;
   await root.post("/v1/users", { body: { user } });
@@ -16,12 +16,12 @@ export async function serviceToken({ root }) {
   return (await root.post("/v1/users/{user}/sessions", { path: { user }, body: {} })).token;
 }
 
-/** A bus that begins with the first of its nodes. */
+/** Returns a `Bus` for a new service user that tries its first node first. */
 export async function newBus(cluster, options = {}) {
   return new Bus({ nodes: cluster.urls, token: await serviceToken(cluster), random: () => 0, ...options });
 }
 
-/** A new room, and a function that sends messages to it in one batch. */
+/** Creates a room. Returns its name and a function that sends messages to it in one batch. */
 export async function newRoom({ quorate }) {
   const room = newName();
   await quorate.post("/v1/rooms", { body: { room, kind: "public" } });
@@ -33,14 +33,14 @@ export async function newRoom({ quorate }) {
   return { room, send };
 }
 
-/** Asks until the condition holds. The test's time-out ends it. */
+/** Polls until the condition holds or the test times out. */
 export async function eventually(t, condition) {
   while (!(await condition())) {
     await sleep(10, undefined, { signal: t.signal });
   }
 }
 
-/** Reads an endless loop until one of its values fits, and leaves it open. */
+/** Returns the next value of an async iterator that matches, without closing the iterator. */
 export async function nextWhere(values, fits) {
   for (;;) {
     const { value, done } = await values.next();
@@ -61,7 +61,7 @@ export async function all(values) {
   return list;
 }
 
-/** A member of the group until `stop()`, or the end of the test. */
+/** Runs a member of the group until `stop()` is called or the test ends. */
 export function startConsumer(t, group, handler, options = {}) {
   const stopping = new AbortController();
   const errors = [];

@@ -1,11 +1,14 @@
-// How long a file may take, by a clock that the test moves.
+// Tests the time limits of file transfers with a mock clock.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Nodes } from "../dist/nodes.js";
 import { Transport } from "../dist/transport.js";
 
-/** `attempt(move, signal)` plays a node. `move(s)` lets so many seconds pass, in each of which bytes move. */
+/**
+ * Runs a transfer in which `attempt(move, signal)` simulates the node. `move(s)` advances the clock by `s` seconds,
+ * reporting progress in each.
+ */
 function transfer(t, attempt) {
   let now = 0;
   t.mock.timers.enable({ apis: ["setTimeout"] });

@@ -1,4 +1,4 @@
-// Only compiled: what the types of the calls permit and refuse.
+// Compile-time tests of which calls the types accept and reject. This file is never run.
 
 import { type Bus, type Message, type Quorate, type RoomInfo, type User, operation } from "../src/index.js";
 
@@ -24,7 +24,7 @@ export async function calls(quorate: Quorate): Promise<void> {
   await quorate.post("/v1/rooms", { body: { room: "tea" } });
   // @ts-expect-error There is no such parameter.
   await quorate.get("/v1/users", { query: { nmae: "ada" } });
-  // @ts-expect-error It would not end.
+  // @ts-expect-error Streaming routes are excluded.
   await quorate.get("/v1/stream");
   console.log(last);
 }
@@ -47,6 +47,6 @@ export async function bus(bus: Bus): Promise<void> {
   bus.changes({ events: ["typing"] });
   // @ts-expect-error The text is missing.
   operation("post", "/v1/rooms/{room}/messages", { path: { room: "tea" }, body: {} });
-  // @ts-expect-error It would not end.
+  // @ts-expect-error Streaming routes are excluded.
   await bus.quorate.get("/v1/locks/{lock}/stream", { path: { lock: "nightly" } });
 }

@@ -1,7 +1,7 @@
-/** Generous: only something broken takes longer. */
+/** A generous limit, exceeded only if something is broken. */
 const WAIT_MS_MAX = 30_000;
 
-/** Waits until the condition holds, and looks whenever the store changes. Gives what the condition gives. */
+/** Waits until the condition returns a truthy value, and returns it. Checks again whenever the store changes. */
 export async function until(store, condition) {
   let stop;
   let timer;

@@ -1,4 +1,4 @@
-// The ways in which files get into a message that is being written.
+// Attaches files to a draft by button, paste or drop, and lists the attached files.
 
 import type { RefObject, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -13,13 +13,13 @@ import { Thumbnail } from "./thumbnail.js";
 
 interface Properties {
   attachments: Attachments;
-  /** Where the user writes. */
+  /** The composer's text field. */
   field: RefObject<HTMLTextAreaElement | null>;
 }
 
 const hasFiles = (event: DragEvent) => event.dataTransfer?.types.includes("Files") === true;
 
-// A file that is dropped beside a conversation would take the place of the page.
+// Refuse drops outside a conversation, because the browser would replace the page with the file.
 addEventListener("dragover", (event) => {
   if (event.dataTransfer && hasFiles(event) && !event.defaultPrevented) {
     event.preventDefault();
@@ -39,7 +39,7 @@ export function useAttachments(place: string): Attachments {
   return attachments;
 }
 
-/** The button. It also takes what is pasted into the field, or dropped on the conversation. */
+/** The attach button. It also accepts files that are pasted into the field or dropped on the conversation. */
 export function Attach({ attachments, field }: Properties): VNode {
   const chooser = useRef<HTMLInputElement>(null);
   const [isOver, setIsOver] = useState(false);
@@ -63,7 +63,7 @@ export function Attach({ attachments, field }: Properties): VNode {
     };
     const paste = (event: ClipboardEvent) => {
       const { files, types = [] } = event.clipboardData ?? {};
-      // Office programs put a picture of the copied text beside it.
+      // Office programs add a picture of copied text to the clipboard. Paste the text in that case.
       const isText = types.includes("text/plain") && types.includes("text/html");
       if (files && files.length > 0 && !isText) {
         event.preventDefault();
@@ -88,7 +88,7 @@ export function Attach({ attachments, field }: Properties): VNode {
         hidden
         onChange={({ currentTarget }) => {
           add(currentTarget.files);
-          // The same file can be chosen again.
+          // Reset the input, so that the same file can be chosen again.
           currentTarget.value = "";
         }}
       />

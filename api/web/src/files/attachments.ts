@@ -4,9 +4,12 @@ import { Live } from "../live.js";
 import { say } from "../notices.js";
 import { t } from "../texts.js";
 
-/** Nodes take no more in one message. */
+/** The maximum number of files that nodes accept in one message. */
 const FILES_MAX = 10;
-/** Browsers have six connections to a node, and the feed and the sends need some. Other files wait for their turn. */
+/**
+ * The maximum number of concurrent uploads; others wait. Browsers open only six connections to a node, and the feed and
+ * other requests need some.
+ */
 const UPLOADS_MAX = 2;
 
 export interface Attachment {
@@ -19,16 +22,16 @@ export interface Attachment {
   error?: unknown;
 }
 
-/** By room or thread: those that have files, and those that are shown. */
+/** The attachments by room or thread. An entry exists while it has files or its composer is shown. */
 const places = new Map<string, Attachments>();
 let uploads = 0;
 let keys = 0;
 
-/** The files of a message that is being written. They go on uploading while the user is in another room. */
+/** The files attached to a draft. They keep uploading while the user is in another room. */
 export class Attachments extends Live<readonly Attachment[]> {
-  /** The user has sent the message, and it waits for its files. */
+  /** True if the user has pressed send and the message is waiting for its uploads. */
   isDue = false;
-  /** Sends the message with the text that it has now. */
+  /** Sends the message with its current text. */
   send: (() => void) | undefined;
 
   /** Set while a voice message is being recorded. */
@@ -40,10 +43,10 @@ export class Attachments extends Live<readonly Attachment[]> {
     return attachments;
   }
 
-  /** The place is no longer shown. */
+  /** Drops the entry of a composer that has been closed, unless it has files. */
   static leave(place: string): void {
     const attachments = places.get(place);
-    // In another language the place is drawn anew, and is back at once.
+    // Check later, because changing the language unmounts the composer and mounts it again immediately.
     queueMicrotask(() => {
       if (attachments?.value.length === 0 && !attachments.isWatched) {
         places.delete(place);
@@ -73,7 +76,7 @@ export class Attachments extends Live<readonly Attachment[]> {
     this.value = this.value.filter((one) => one !== attachment);
   }
 
-  /** The message is a draft again. */
+  /** Cancels the pending send, so that the message is a draft again. */
   keepBack(): void {
     this.isDue = false;
     this.value = [...this.value];
@@ -84,10 +87,13 @@ export class Attachments extends Live<readonly Attachment[]> {
     Attachments.#uploadNext();
   }
 
-  /** Hands over the files. Undefined if some are not stored: `send` is called when they are, unless one fails. */
+  /**
+   * Removes and returns the uploaded files. Returns `undefined` if some are not uploaded yet; `send` is then called
+   * when they are, unless one fails.
+   */
   take(): FileInfo[] | undefined {
     if (this.stopRecording) {
-      // The message would leave without the recording.
+      // Stop the recording but do not send yet, because the message would not include it.
       this.stopRecording();
       this.keepBack();
       return undefined;
@@ -144,7 +150,7 @@ export function hasAttachments(): boolean {
   return [...places.values()].some(({ value }) => value.length > 0);
 }
 
-// Nothing is uploaded or sent in the name of the next user.
+// Drop all attachments on sign-out, so that nothing is uploaded or sent as the next user.
 chat.subscribe(() => {
   if (!chat.me) {
     for (const attachments of places.values()) {

@@ -60,14 +60,17 @@ export function AvatarChoice(): VNode {
   );
 }
 
-/** The middle of the picture, drawn anew. Everybody may read an avatar, and a photo may say where it was taken. */
+/**
+ * Crops the picture to a centred square. Redrawing also removes metadata such as the location, since avatars are
+ * public.
+ */
 async function squareOf(picture: File): Promise<Blob> {
   const whole = await createImageBitmap(picture);
   const side = Math.min(whole.width, whole.height);
   const canvas = new OffscreenCanvas(SIDE, SIDE);
   const pen = canvas.getContext("2d");
   if (pen) {
-    // The initials would show through a transparent picture.
+    // Use a white background, because the initials would show through a transparent picture.
     pen.fillStyle = "white";
     pen.fillRect(0, 0, SIDE, SIDE);
     pen.imageSmoothingQuality = "high";

@@ -1,4 +1,4 @@
-// What the page says about files.
+// Formats file names, sizes and upload errors for display.
 
 import { type FileInfo, QuorateError } from "@quorate/client";
 import { explain } from "../chat.js";
@@ -14,7 +14,7 @@ export function kindOf({ type }: FileInfo): "picture" | "audio" | "video" | "oth
   return type.startsWith("audio/") ? "audio" : PICTURES.includes(type) ? "picture" : "other";
 }
 
-/** Without characters that turn the writing direction: they can make a program look like a picture. */
+/** Returns the file's name without bidirectional control characters, which can disguise a program as a picture. */
 export function fileName({ name = t.file }: { name?: string }): string {
   return name.replace(/\p{Bidi_Control}/gu, "");
 }
@@ -27,7 +27,7 @@ export function sizeOf(bytes: number): string {
   return `${(bytes / 1000 ** power).toLocaleString(language.value, { maximumFractionDigits: 1 })} ${UNITS[power]}`;
 }
 
-/** A message in one line: its text, or else the names of its files. */
+/** Returns a short summary of a message: its text, or else the names of its files. */
 export function gistOf({ text = "", files = [] }: { text?: string; files?: readonly FileInfo[] }): string {
   return text === "" ? files.map(fileName).join(", ") : text;
 }

@@ -3,23 +3,25 @@ import type { RefObject } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { chat } from "../chat.js";
 
-/** After so many new links within the time below, the file counts as one that cannot be shown. */
+/** The maximum number of link renewals within `RENEWALS_MS`. After that, the file is shown as failed. */
 const RENEWALS_MAX = 3;
 const RENEWALS_MS = 60_000;
-/** Each but the first waits so much longer than the one before: the node may be busy with other pictures. */
+/** Each renewal waits this much longer than the previous one, because the node may be busy with other pictures. */
 const RENEWAL_PAUSE_MS = 1000;
 
 interface Link {
-  /** Undefined until there is one, and between two of them. */
+  /** `undefined` until the link has loaded, and during a renewal. */
   readonly url: string | undefined;
   readonly hasFailed: boolean;
-  /** The link did not work. It may have expired, or its node may be dead. */
+  /** Requests a new link. Call it when the link fails, because it has expired or its node is down. */
   readonly renew: () => void;
-  /** Begins anew after `hasFailed`. */
+  /** Starts again after `hasFailed`. */
   readonly retry: () => void;
 }
 
-/** The link to a file, asked for when the element comes into view. Give the component the file's id as its key. */
+/**
+ * Loads the link to a file when the element scrolls into view. The calling component must use the file's id as its key.
+ */
 export function useLink(id: string, element: RefObject<Element | null>, size: PictureSize = {}): Link {
   const [url, setUrl] = useState<string | undefined>(undefined);
   const [hasFailed, setHasFailed] = useState(false);

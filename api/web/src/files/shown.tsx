@@ -1,4 +1,4 @@
-// The files of a message. Each has its size before it is loaded, so that nothing jumps.
+// Shows the files of a message. Each reserves its space before it loads, so that the layout does not shift.
 
 import type { FileInfo } from "@quorate/client";
 import { type TargetedEvent, type VNode, h } from "preact";
@@ -11,7 +11,9 @@ import { t } from "../texts.js";
 import { fileName, kindOf, sizeOf } from "./describe.js";
 import { useLink } from "./link.js";
 
-/** The longer side of a picture in a conversation. It is loaded with twice as many pixels, for fine screens. */
+/**
+ * The maximum width and height of a picture in a conversation. It is loaded at twice this size for high-DPI screens.
+ */
 const SIDE = 320;
 
 interface Properties {
@@ -62,13 +64,13 @@ function WholePicture({ file }: Properties): VNode {
   );
 }
 
-/** With a new link, it goes on where it was. */
+/** An audio or video player. When its link is renewed, playback continues from the same position. */
 export function Player({ file, isBare = false }: Properties & { isBare?: boolean }): VNode {
   const box = useRef<HTMLDivElement>(null);
   const { url, hasFailed, renew, retry } = useLink(file.id, box);
   const left = useRef<{ time: number; isPlaying: boolean } | undefined>(undefined);
   useLayoutEffect(() => {
-    // The element stays, and has its old link until there is a new one: volume, focus and full screen are kept.
+    // Keep the element and its old link until a new one arrives, which preserves volume, focus and full screen.
     const player = box.current?.querySelector<HTMLMediaElement>("audio, video");
     if (player && url !== undefined) {
       player.defaultPlaybackRate = player.playbackRate;
@@ -82,7 +84,7 @@ export function Player({ file, isBare = false }: Properties & { isBare?: boolean
     left.current ??= { time: player.currentTime, isPlaying: !player.paused };
     renew();
   };
-  // Browsers try a dead node or an expired link for a long time before they report an error.
+  // Check the link when playback stalls, because browsers take long to report a dead node or an expired link.
   const check = ({ currentTarget: player }: TargetedEvent<HTMLMediaElement>) => {
     const before = player.getAttribute("src");
     chat.files.link(file.id).then(
@@ -136,12 +138,12 @@ function NotShown({ file, retry }: Properties & { retry: () => void }): VNode {
   );
 }
 
-/** A button, because a link in the page would have expired by the time it is clicked. */
+/** A download button. It is not a link, because the URL could expire before the user clicks it. */
 function Download({ file }: Properties): VNode {
   const name = fileName(file);
   const save = async () => {
     const href = await chat.files.link(file.id, { fresh: true });
-    // Browsers ignore `download` for another node. Then the file must not take the place of this page.
+    // Browsers ignore `download` for another origin, so open a new tab to keep the file from replacing this page.
     Object.assign(document.createElement("a"), { href, download: name, target: "_blank", rel: "noreferrer" }).click();
   };
   return (

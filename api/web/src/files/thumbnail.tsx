@@ -2,10 +2,10 @@ import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import { useLink } from "./link.js";
 
-/** One size for all small pictures, so that each is loaded once. */
+/** All thumbnails use one size, so that each picture is loaded only once. */
 const SIZE = { width: 128, height: 128 };
 
-/** A small picture that covers its parent. What lies below shows until it is there. */
+/** A small picture that covers its parent. The parent's content is visible until the picture has loaded. */
 export function Thumbnail({ id }: { id: string }): VNode {
   const box = useRef<HTMLSpanElement>(null);
   const { url, renew } = useLink(id, box, SIZE);

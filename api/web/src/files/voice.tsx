@@ -6,11 +6,11 @@ import { say } from "../notices.js";
 import { t } from "../texts.js";
 import { Attachments } from "./attachments.js";
 
-/** A forgotten recording stops here, at about 4 MB. */
+/** The maximum length of a recording (about 4 MB), in case the user forgets to stop it. */
 const RECORDING_MAX_S = 900;
 const BITS_PER_S = 32_000;
 
-/** Browsers give a microphone only to pages from https and localhost. */
+/** Browsers allow microphone access only on https and localhost. */
 const canRecord = "mediaDevices" in navigator && "MediaRecorder" in window;
 
 /** Records a voice message and attaches it, so that the user can listen before sending. */
@@ -117,7 +117,7 @@ export function Voice({ place }: { place: string }): VNode | null {
   );
 }
 
-/** Until the signal, or until the microphone is gone. Undefined: nothing was recorded. */
+/** Records until `stop` aborts or the microphone is disconnected. Returns `undefined` if nothing was recorded. */
 async function record(stop: AbortSignal, began: (at: number) => void): Promise<File | undefined> {
   const microphone = await navigator.mediaDevices.getUserMedia({ audio: true });
   try {
@@ -128,7 +128,7 @@ async function record(stop: AbortSignal, began: (at: number) => void): Promise<F
     stop.addEventListener("abort", () => {
       recorder.stop();
     });
-    // In one piece, because only then can the browser write how long it is.
+    // Record in one chunk, because only then can the browser write the duration into the file.
     const { data } = await new Promise<BlobEvent>((resolve) => {
       recorder.ondataavailable = resolve;
       recorder.start();

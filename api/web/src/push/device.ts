@@ -1,16 +1,19 @@
-// Web push to this browser. Its push service is only contacted once the user has asked for it.
+// Manages this browser's web push subscription. The push service is contacted only after the user turns push on.
 
 import { chat } from "../chat.js";
 import { Live } from "../live.js";
 import { go, parseRoute } from "../route.js";
 import { onDevice } from "../storage.js";
 
-/** Holds the name of this device, which begins with the id of the user who has turned it on. */
+/** The storage key for this device's name. The name's prefix contains the id of the user who turned push on. */
 const KEY = "quorate.push";
 const WORKER = "page/worker.js";
-/** Browsers wait without an end for a push service that they cannot reach. */
+/** The time-out for subscribing. Browsers wait forever for an unreachable push service. */
 const SUBSCRIBE_MAX_MS = 20_000;
-/** Turning it off waits no longer. One of its two steps is enough: nodes forget a subscription that has ended. */
+/**
+ * The time-out for each of the two steps of unsubscribing. Either step suffices, because nodes drop a subscription that
+ * has ended.
+ */
 const UNSUBSCRIBE_MAX_MS = 2000;
 
 export const canPush = "serviceWorker" in navigator && "PushManager" in window && onDevice !== undefined;
@@ -19,11 +22,11 @@ export const pushes = new Live(false);
 const deviceName = () => onDevice?.getItem(KEY) ?? undefined;
 const ownPrefix = () => `browser-${chat.me?.id}-`;
 
-/** Needs the permission to notify. Fails with a `DOMException` if the browser cannot subscribe. */
+/** Turns push on. Needs the notification permission. Throws a `DOMException` if the browser cannot subscribe. */
 export async function subscribe(): Promise<void> {
   const before = deviceName();
   const device = before ?? ownPrefix() + crypto.randomUUID().slice(0, 8);
-  // First, so that a sign-out meanwhile finds it.
+  // Store the name first, so that a concurrent sign-out finds the device and removes it.
   onDevice?.setItem(KEY, device);
   try {
     const subscription = await within(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
@@ -41,7 +44,7 @@ export async function subscribe(): Promise<void> {
   }
 }
 
-/** Never fails, and also works without a node or a session. */
+/** Turns push off. Never throws, and works even without a reachable node or a session. */
 export async function unsubscribe(): Promise<void> {
   const device = deviceName();
   pushes.value = false;
@@ -57,10 +60,10 @@ export async function unsubscribe(): Promise<void> {
   ]);
 }
 
-/** The service worker, once it runs. */
+/** Registers the service worker and waits until it is active. */
 export async function worker(): Promise<ServiceWorkerRegistration> {
   const registration = await navigator.serviceWorker.register(WORKER);
-  // `ready` is only for pages that the worker controls, and it controls none.
+  // `serviceWorker.ready` cannot be used: it resolves only in pages that the worker controls, and it controls none.
   const coming = registration.installing ?? registration.waiting;
   while (coming && !registration.active && coming.state !== "redundant") {
     await new Promise((changed) => {
@@ -79,7 +82,7 @@ async function subscriptionFor(applicationServerKey: string): Promise<PushSubscr
     if (!(error instanceof DOMException) || error.name !== "InvalidStateError") {
       throw error;
     }
-    // There is a subscription with the key of an earlier cluster at this address.
+    // A subscription exists with the key of an earlier cluster at this origin. Replace it.
     await (await pushManager.getSubscription())?.unsubscribe();
     return pushManager.subscribe(options);
   }
@@ -104,10 +107,13 @@ function within<T>(ms: number, work: Promise<T>): Promise<T> {
   });
 }
 
-/** Whose subscription was looked after last; null for nobody's. */
+/** The id of the user that `followSession` last handled, or null after a sign-out. */
 let seen: number | null | undefined;
 
-/** Nodes remove a device when its session ends. The browser unsubscribes too, in case no node has heard of that. */
+/**
+ * Updates the subscription when the user changes. Nodes remove a device when its session ends, but the browser also
+ * unsubscribes, in case the sign-out reached no node.
+ */
 function followSession(): void {
   const user = chat.status === "signed-out" ? null : chat.me?.id;
   if (user === undefined || user === seen) {
@@ -116,7 +122,7 @@ function followSession(): void {
   seen = user;
   if (deviceName()?.startsWith(ownPrefix()) && Notification.permission === "granted") {
     pushes.value = true;
-    // Browsers replace subscriptions now and then. If this fails, the one that nodes have still counts.
+    // Subscribe again, because browsers sometimes replace subscriptions. If this fails, nodes keep using the old one.
     subscribe().catch(() => undefined);
   } else {
     void unsubscribe();

@@ -1,4 +1,4 @@
-// Notifications of the system while the page is open, where the user wants them.
+// Shows system notifications while the page is open, if the user has turned them on.
 
 import type { Message, NotificationRules } from "@quorate/client";
 import { chat, nameOf, titleOf } from "../chat.js";
@@ -10,9 +10,9 @@ import { worker } from "./device.js";
 import { permits } from "./rules.js";
 
 const KEY = "quorate.notify";
-/** A change on another device counts here after so long. */
+/** How long the rules are cached. A change made on another device takes effect here after this time. */
 const RULES_KEPT_MS = 60_000;
-/** An older message was imported, or came while the machine slept. */
+/** Older messages cause no notification. They were imported, or arrived while the machine was asleep. */
 const NEWS_MAX_MS = 3_600_000;
 const canNotify = "Notification" in window;
 
@@ -20,7 +20,7 @@ export const notifies = new Live(
   canNotify && Notification.permission === "granted" && onDevice?.getItem(KEY) === "yes",
 );
 
-/** False: the browser refuses. */
+/** Turns notifications on or off. Returns false if the browser denies the permission. */
 export async function setNotifies(wanted: boolean): Promise<boolean> {
   const isGranted = wanted && (await mayNotify());
   onDevice?.setItem(KEY, isGranted ? "yes" : "no");
@@ -90,7 +90,7 @@ async function notify(message: Message): Promise<void> {
       notification.close();
     };
   } catch {
-    // On phones only a service worker may notify.
+    // On phones, only a service worker may show notifications.
     await (await worker()).showNotification(title, options);
   }
 }

@@ -1,4 +1,4 @@
-// Nodes push nothing while a page is open. Then the page notifies, by the same rules.
+// Nodes push nothing while a page is open, so the page applies the same notification rules itself.
 
 import type { NotificationRules, PushMessage } from "@quorate/client";
 

@@ -31,7 +31,7 @@ function ThisDevice(): VNode {
   useStore(notifies);
   useStore(pushes);
   const [problem, setProblem] = useState("");
-  /** What the user has asked for, while that is being done. */
+  /** The requested push setting, while the change is in progress. */
   const [wanted, setWanted] = useState<boolean | undefined>(undefined);
 
   const notify = async (box: HTMLInputElement) => {
@@ -50,7 +50,7 @@ function ThisDevice(): VNode {
         await unsubscribe();
       } else if (await mayNotify()) {
         await subscribe();
-        // Otherwise a forgotten tab would silence this device.
+        // Also notify while the page is open. Otherwise a forgotten tab would silence this device.
         await setNotifies(true);
       } else {
         setProblem(t.notifyRefused);

@@ -1,9 +1,9 @@
-// The service worker: shows what nodes push, and opens the message at a click. It has no token and caches nothing.
+// The service worker. It shows pushed notifications and opens the message on a click. It has no token or cache.
 
 import type { PushMessage } from "@quorate/client";
 import { hrefOf } from "../address.js";
 
-// The compiler cannot have the types of pages and of workers at once. These are the few that are used.
+// TypeScript cannot load the DOM and worker types together, so the few worker types in use are declared here.
 interface Lasting {
   waitUntil(work: Promise<unknown>): void;
 }
@@ -44,7 +44,7 @@ function show({ room, title = room, seq, thread, sender, text, reason }: PushMes
     // A message without text has files.
     body: text || "📎",
     icon: "icon.svg",
-    // The newest message of a room takes the place of the one before.
+    // With the room as its tag, a notification replaces the previous one from that room.
     tag: room,
     renotify: true,
     data: hrefOf({ page: "room", room, side: thread, at: seq }),

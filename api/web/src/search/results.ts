@@ -2,11 +2,11 @@ import { QuorateError, type SearchOptions, type SearchPage, type SearchResult } 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat, explain } from "../chat.js";
 
-/** Nodes are asked when somebody stops typing for so long. */
+/** The search starts once the user has stopped typing for this long. */
 const PAUSE_MS = 250;
 const PAGE = 25;
 
-/** The fields of the form. Empty ones are absent. */
+/** The fields of the search form. Empty fields are omitted. */
 export type Question = Partial<Record<"q" | "room" | "sender" | "from" | "to" | "order", string>>;
 
 interface State {
@@ -17,7 +17,7 @@ interface State {
 
 export const keyOf = ({ room, message }: SearchResult): string => `${room}/${message.seq}`;
 
-/** `load()` asks anew, `load(found)` for what follows. */
+/** Runs the search. `load()` starts it again, and `load(found)` loads the next page. */
 export function useResults(question: Question): State & { load: (before?: SearchPage) => void } {
   const [state, setState] = useState<State>({});
   const asking = useRef<AbortController | undefined>(undefined);
@@ -41,7 +41,7 @@ export function useResults(question: Question): State & { load: (before?: Search
       .then(
         (page): State => ({ found: before ? joined(before, page) : page }),
         (error: unknown): State =>
-          // Half of a sender's name is nobody.
+          // A partly typed sender name gives `not_found`. Show that as no results.
           error instanceof QuorateError && error.code === "not_found"
             ? { found: { results: [], complete: true } }
             : { found: before, problem: explain(error) },
@@ -62,7 +62,7 @@ export function useResults(question: Question): State & { load: (before?: Search
   return { ...state, load };
 }
 
-/** New messages may have moved a result from one page to the next. */
+/** Appends a page without duplicates. New messages may have pushed a result from one page to the next. */
 function joined(before: SearchPage, page: SearchPage): SearchPage {
   const results = new Map([...before.results, ...page.results].map((result) => [keyOf(result), result]));
   return { ...page, results: [...results.values()], complete: before.complete && page.complete };
@@ -79,7 +79,7 @@ function optionsOf({ room, sender = "", from, to, order }: Question): SearchOpti
   };
 }
 
-/** Undefined also while the year is being typed. */
+/** Returns the local time on that day, or `undefined` if the day is missing or its year is still being typed. */
 function localTime(day: string | undefined, time: string): Date | undefined {
   const date = new Date(`${day}T${time}`);
   return day !== undefined && date.getTime() > 0 ? date : undefined;

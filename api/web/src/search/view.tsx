@@ -13,10 +13,10 @@ import { t } from "../texts.js";
 import { dayOf, momentOf, timeOf } from "../time.js";
 import { type Question, keyOf, useResults } from "./results.js";
 
-/** Beyond it, the user is asked to narrow the search. */
+/** The maximum number of results shown. After that, the user is asked to narrow the search. */
 const SHOWN_MAX = 500;
 
-/** The question stands in the address, so that the back button leads from a message to the results. */
+/** The search page. The query is kept in the URL, so that the back button returns from a message to the results. */
 export function SearchView({ question }: { question: Question }): VNode {
   const words = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLOListElement>(null);

@@ -1,17 +1,20 @@
 import { isRefusal } from "../error.js";
 
 export interface BreakerOptions {
-  /** So many failures in a row open the circuit. Default 5. */
+  /** The number of consecutive failures that opens the circuit. Default 5. */
   failuresMax?: number;
-  /** After so long, one call may try again. Default 5000. */
+  /** How long the circuit stays open before one trial call is allowed. Default 5000. */
   openMs?: number;
-  /** Default: every error but a node's refusal, which shows that the cluster works. An `AbortError` never counts. */
+  /**
+   * Decides whether an error counts as a failure. By default every error does, except a node's refusal, which shows
+   * that the cluster works. An `AbortError` never counts.
+   */
   isFailure?: (error: unknown) => boolean;
   /** For tests: a monotonic clock in milliseconds. */
   now?: () => number;
 }
 
-/** The call was not made. `cause` is the last failure. */
+/** The circuit is open, so the call was not made. `cause` is the last failure. */
 export class CircuitOpenError extends Error {
   override readonly name = "CircuitOpenError";
   readonly retryAfterMs: number;
@@ -23,14 +26,14 @@ export class CircuitOpenError extends Error {
   }
 }
 
-/** Fails at once while something keeps failing, so that callers do not pile up behind it. */
+/** Rejects calls immediately while a dependency keeps failing, so that callers do not pile up waiting for it. */
 export class CircuitBreaker {
   readonly #options: Required<BreakerOptions>;
   #failures = 0;
   #cause: unknown;
-  /** Undefined: the circuit is closed. */
+  /** When the next trial call is allowed. `undefined` if the circuit is closed. */
   #openUntil: number | undefined;
-  /** Grows when the circuit opens or closes. A call that began before that says nothing about the present. */
+  /** Incremented when the circuit opens or closes, so that the results of calls started earlier are ignored. */
   #period = 0;
 
   constructor(options: BreakerOptions = {}) {
@@ -46,7 +49,7 @@ export class CircuitBreaker {
     this.#options = { failuresMax, openMs, isFailure, now };
   }
 
-  /** `half-open`: the next call is a trial. */
+  /** The state of the circuit. `half-open` means that the next call is a trial. */
   get state(): "closed" | "open" | "half-open" {
     if (this.#openUntil === undefined) {
       return "closed";
@@ -62,7 +65,7 @@ export class CircuitBreaker {
       if (leftMs > 0) {
         throw new CircuitOpenError(Math.ceil(leftMs), this.#cause);
       }
-      // Others wait for this trial, but not for ever: it may hang.
+      // Reject other calls while this trial runs, but only for `openMs`, because the trial may hang.
       this.#openUntil = now() + openMs;
     }
     const period = this.#period;

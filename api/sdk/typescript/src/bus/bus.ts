@@ -11,16 +11,18 @@ import { Records } from "./records.js";
 import { type Instance, type InstanceState, type RegisterOptions, Registration, watchService } from "./services.js";
 import type { Transaction, TransactionResult } from "./txn.js";
 
-/** For the services around a chat: what docs/BUS.md describes. Endless loops end quietly when their signal aborts. */
+/**
+ * The client for back-end services (see docs/BUS.md). Its endless loops end without an error when their signal aborts.
+ */
 export class Bus {
-  /** For all other calls. */
+  /** The underlying client, for all other API calls. */
   readonly quorate: Quorate;
 
   constructor(quorate: Quorate | QuorateOptions) {
     this.quorate = quorate instanceof Quorate ? quorate : new Quorate(quorate);
   }
 
-  /** Every change after a position, in order. Throws `position_expired` if they are no longer kept. */
+  /** Yields every change after a position, in order. Throws `position_expired` if the position is too old. */
   changes(options: ChangesOptions = {}): AsyncGenerator<Change, void> {
     return changes(this.quorate, options);
   }
@@ -33,27 +35,27 @@ export class Bus {
     return new Hook(this.quorate, name);
   }
 
-  /** Takes the lock and keeps it until `release()`. Throws `lock_held` when the wait is over. */
+  /** Acquires the lock and renews it until `release()`. Throws `lock_held` if the wait times out. */
   lock(name: string, options: LockOptions = {}): Promise<Guard> {
     return acquire(this.quorate, name, options);
   }
 
-  /** The lock now and after each change. States in between may be left out. */
+  /** Yields the lock's state now and after each change. Intermediate states may be skipped. */
   watchLock(name: string, { signal }: Stoppable = {}): AsyncGenerator<LockInfo, void> {
     return watchLock(this.quorate, name, signal);
   }
 
-  /** Stands as a candidate, and resolves when it leads. It leads until `release()`. */
+  /** Joins the election and resolves when this candidate becomes the leader. It leads until `release()`. */
   campaign(election: string, options: CampaignOptions = {}): Promise<Guard> {
     return campaign(this.quorate, election, options);
   }
 
-  /** The election now and after each change. States in between may be left out. */
+  /** Yields the election's state now and after each change. Intermediate states may be skipped. */
   watchElection(election: string, { signal }: Stoppable = {}): AsyncGenerator<Election, void> {
     return watchElection(this.quorate, election, signal);
   }
 
-  /** Announces an instance, and sends its heartbeats until `close()`. */
+  /** Registers a service instance and sends its heartbeats until `close()`. */
   register(
     service: string,
     instance: string,
@@ -63,23 +65,23 @@ export class Bus {
     return Registration.begin(this.quorate, { service, instance }, state, options);
   }
 
-  /** The healthy instances. */
+  /** Returns the healthy instances of a service. */
   async discover(service: string, options: CallOptions = {}): Promise<Instance[]> {
     const input = { ...options, path: { service }, query: { healthy: "true" as const } };
     return (await this.quorate.get("/v1/services/{service}", input)).instances;
   }
 
-  /** The healthy instances now and after each change. */
+  /** Yields the healthy instances now and after each change. */
   watchService(service: string, { signal }: Stoppable = {}): AsyncGenerator<Instance[], void> {
     return watchService(this.quorate, service, signal);
   }
 
-  /** `T` is what you keep in the collection. Nothing checks it at run time. */
+  /** Returns a collection of records. `T` is the type of its values, which is not checked at run time. */
   records<T = unknown>(collection: string): Records<T> {
     return new Records(this.quorate, collection);
   }
 
-  /** Applies `then` if all conditions hold, otherwise `else`: all of its operations or none. */
+  /** Applies the `then` operations if all conditions hold, otherwise the `else` operations. The branch is atomic. */
   txn(transaction: Transaction, options: CallOptions = {}): Promise<TransactionResult> {
     return this.quorate.post("/v1/txn", { ...options, body: transaction });
   }

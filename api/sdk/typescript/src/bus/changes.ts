@@ -5,7 +5,7 @@ import { POLL_MS, type Stoppable, patiently } from "./patience.js";
 
 type Nothing = Record<string, never>;
 
-/** The changes by name, each with its `data`. */
+/** The type of `data` for each kind of change. */
 export interface ChangeData extends Pick<
   FeedEvents,
   "message" | "edit" | "redact" | "reaction" | "pin" | "member" | "room"
@@ -24,7 +24,7 @@ export interface ChangeData extends Pick<
   service: { service: string; instance: string };
 }
 
-/** Check `event` and `gone` to get the type of `data`. `gone`: the content no longer exists. */
+/** One change. Check `event` and `gone` to narrow the type of `data`. `gone` means that the content was deleted. */
 export type Change = {
   [Name in keyof ChangeData]: { position: string; event: Name; room?: string } & (
     { gone?: undefined; data: ChangeData[Name] } | { gone: true; data: Nothing }
@@ -32,7 +32,7 @@ export type Change = {
 }[keyof ChangeData];
 
 export interface ChangesOptions extends Stoppable {
-  /** `now` (default: when the loop begins), `start`, or the position of the last change that you have handled. */
+  /** Where to start: `now` (the default), `start`, or the position of the last change that you handled. */
   position?: string;
   room?: string;
   events?: readonly (keyof ChangeData)[];
@@ -42,7 +42,7 @@ export async function* changes(quorate: Quorate, options: ChangesOptions): Async
   const { room, events, signal } = options;
   let { position = "now" } = options;
   for (;;) {
-    // A wait from `now` that is repeated at another node would begin later, and miss what came in between.
+    // Do not long-poll from `now`: a retry on another node would start later and miss the changes in between.
     const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
     const page = await patiently(() => quorate.get("/v1/changes", { query, signal }), signal);
     if (!page) {

@@ -6,52 +6,60 @@ import type { Change } from "./changes.js";
 import { Deadline } from "./deadline.js";
 import { POLL_MS, type Stoppable, logError, patiently } from "./patience.js";
 
-/** The most that nodes take in one `next` or `ack`. */
+/** The maximum number of deliveries in one `next` or `ack` request. */
 const DELIVERIES_MAX = 1000;
-/** Of a reason, nodes keep 256 bytes. */
+/** The maximum length of the `reason` of a `nack`. */
 const REASON_BYTES_MAX = 256;
-/** The longest `delay_ms` that nodes take. */
+/** The largest `delay_ms` that nodes accept. */
 const DELAY_MS_MAX = 3_600_000;
-/** Nodes count the visibility from before their answer, and the `ack` needs time too. */
+/**
+ * The fraction of the visibility time-out that handlers may use. The time-out starts before the node responds, and the
+ * `ack` needs time too.
+ */
 const VISIBILITY_USED = 0.9;
 
 export type Delivery = Change & { id: string; attempt: number };
 
-/** The changes between these positions were no longer kept when the group came to them. */
+/** A range of changes that the nodes had already deleted when the group reached it. */
 export interface Lost {
   from: string;
   to: string;
 }
 
-/** Returning acknowledges the change, throwing gives it back. After the deadline another member may get it. */
+/**
+ * Handles one change. Returning acknowledges it; throwing gives it back for redelivery. After the deadline, another
+ * member may receive it.
+ */
 export type Handler = (delivery: Delivery, deadline: Deadline) => unknown;
 
 export interface ConsumeOptions extends Stoppable {
-  /** Changes that this member holds at once, 1 to 1000. With so many, it takes no more. Default 100. */
+  /** The maximum number of changes that this member holds at once, 1 to 1000. Default 100. */
   max?: number;
-  /** How long a room waits after its change has failed. Default: 0.1 s, doubled with each attempt, up to a minute. */
+  /**
+   * The delay before a room's failed change is redelivered. Default: 0.1 s, doubled with each attempt, up to a minute.
+   */
   delayMs?: (delivery: Delivery, error: unknown) => number;
-  /** Default: `onError` hears of it as `position_expired`. */
+  /** Called when the group has missed changes. Default: `onError` is called with a `position_expired` error. */
   onLost?: (lost: Lost) => void;
-  /** What the handler threw, or why nodes were not reached. The loop goes on. Default: `console.error`. */
+  /** Called when the handler throws or no node can be reached. The loop continues. Default: `console.error`. */
   onError?: (error: unknown, delivery?: Delivery) => void;
 }
 
-/** One member of a group. */
+/** One member of a consumer group. */
 export class Consumer {
   readonly #quorate: Quorate;
   readonly #path: { group: string };
   readonly #handler: Handler;
   readonly #options: ConsumeOptions;
-  /** The last work of each room. A late handler may still run when its room is delivered again. */
+  /** The last queued task of each room. A slow handler may still be running when its room is delivered again. */
   readonly #rooms = new Map<string | undefined, Promise<void>>();
-  /** Deliveries that are taken and not yet settled. */
+  /** The number of deliveries that have been received but not yet acknowledged or given back. */
   #held = 0;
   #whenSettled: (() => void) | undefined;
-  /** The ids that the next `ack` carries. They are gathered while the one before it is on its way. */
+  /** The ids for the next `ack`. They are collected while the previous `ack` is in flight. */
   #gathered: string[] = [];
   #acknowledged = Promise.resolve();
-  /** The member stops, and an `ack` has reached no node. It sends no later one. */
+  /** True once an `ack` has failed to reach any node during shutdown. No later `ack` is sent. */
   #hasGivenUp = false;
 
   constructor(quorate: Quorate, group: string, handler: Handler, options: ConsumeOptions) {
@@ -78,7 +86,7 @@ export class Consumer {
           await new Promise<void>((resolve) => (this.#whenSettled = resolve));
           continue;
         }
-        // One key however long the cluster is away: what a lost answer held comes with the next one.
+        // Keep one key across all retries, so that a retry returns the deliveries of a lost response.
         const headers = { "idempotency-key": randomId() };
         const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
         const answer = await patiently(
@@ -92,7 +100,7 @@ export class Consumer {
         this.#begin((answer?.deliveries ?? []) as Delivery[], new Deadline(group.visibility_ms * VISIBILITY_USED));
       }
     } finally {
-      // Giving them back instead would count as a failed attempt.
+      // Finish the held deliveries, because giving them back would count as a failed attempt.
       await Promise.all(this.#rooms.values());
     }
   }
@@ -100,7 +108,7 @@ export class Consumer {
   #begin(deliveries: readonly Delivery[], deadline: Deadline): void {
     const byRoom = new Map<string | undefined, Delivery[]>();
     for (const delivery of deliveries) {
-      // The earlier changes of a deleted room come without its name, and the deletion must not overtake them.
+      // The earlier changes of a deleted room arrive without a room name. Queue the deletion behind them.
       const room = delivery.event === "room_deleted" ? undefined : delivery.room;
       const ofRoom = byRoom.get(room) ?? [];
       ofRoom.push(delivery);
@@ -124,7 +132,7 @@ export class Consumer {
 
   async #work(deliveries: readonly Delivery[], deadline: Deadline): Promise<void> {
     for (const delivery of deliveries) {
-      // Another member may have the room by now. Going on would disturb its order.
+      // The deadline has passed, so another member may have the room. Continuing could reorder its changes.
       if (deadline.leftMs === 0) {
         break;
       }
@@ -152,16 +160,16 @@ export class Consumer {
           await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
           return true;
         };
-        // If a later `ack` got through without this one, these changes would come again after their successors.
+        // If a later `ack` succeeded without this one, these changes would be redelivered after their successors.
         if (!this.#hasGivenUp) {
           this.#hasGivenUp = !(await patiently(send, this.#options.signal, this.#report));
         }
       })
-      // The changes come again.
+      // If the `ack` is refused, the changes are redelivered.
       .catch(this.#report);
   }
 
-  /** Nodes take the later deliveries of its room back with it. */
+  /** Sends a `nack`. The nodes also take back the later deliveries of the same room. */
   async #giveBack(delivery: Delivery, error: unknown): Promise<void> {
     const delayMs = this.#options.delayMs?.(delivery, error) ?? Math.min(100 * 2 ** (delivery.attempt - 1), 60_000);
     const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
@@ -188,7 +196,7 @@ export class Consumer {
   };
 }
 
-/** One line that nodes accept, whatever was thrown: a refused `nack` would keep the room waiting. */
+/** Turns any thrown value into a one-line reason that nodes accept. A refused `nack` would keep the room waiting. */
 function reasonOf(error: unknown): string | undefined {
   const line = (error instanceof Error ? error.message : String(error)).replace(/\p{Cc}+/gu, " ").trim();
   const bytes = new Uint8Array(REASON_BYTES_MAX);

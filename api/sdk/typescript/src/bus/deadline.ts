@@ -1,6 +1,6 @@
 /** The largest `Request-Timeout-Ms` that nodes accept. */
 const HEADER_MS_MAX = 60_000;
-/** Longer timers end at once. */
+/** The longest delay that `setTimeout` supports. Longer timers fire immediately. */
 const TIMER_MS_MAX = 2_147_483_647;
 
 /** One time limit for several calls, also across services. It uses the monotonic clock. */
@@ -15,7 +15,7 @@ export class Deadline {
     this.#endsAt = performance.now() + ms;
   }
 
-  /** The deadline of a request that you serve: the value of its `Request-Timeout-Ms`, but no more than `maxMs`. */
+  /** Creates the deadline for an incoming request from its `Request-Timeout-Ms` header, capped at `maxMs`. */
   static from(header: string | readonly string[] | null | undefined, maxMs: number): Deadline {
     return new Deadline(typeof header === "string" && /^\d+$/.test(header) ? Math.min(Number(header), maxMs) : maxMs);
   }
@@ -24,12 +24,12 @@ export class Deadline {
     return Math.max(Math.floor(this.#endsAt - performance.now()), 0);
   }
 
-  /** For calls of this client. One that runs out of time says whether it may have been applied. */
+  /** Options for calls of this client. A call that times out reports whether it may have been applied. */
   get options(): { deadlineMs: number } {
     return { deadlineMs: this.leftMs };
   }
 
-  /** For `fetch` and all else. Aborts with a `TimeoutError`. */
+  /** A signal for `fetch` and other APIs. It aborts with a `TimeoutError` at the deadline. */
   get signal(): AbortSignal {
     this.#signal ??=
       this.leftMs > 0
@@ -38,7 +38,7 @@ export class Deadline {
     return this.#signal;
   }
 
-  /** Tells another service how much time is left. */
+  /** Headers that pass the remaining time on to another service. */
   get headers(): Record<string, string> {
     return { "request-timeout-ms": String(Math.min(Math.max(this.leftMs, 1), HEADER_MS_MAX)) };
   }

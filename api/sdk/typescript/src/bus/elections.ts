@@ -12,15 +12,15 @@ const CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 export type Election = Answer<"get", "/v1/elections/{election}">;
 
 export interface CampaignOptions extends Stoppable {
-  /** Two processes with one id would both lead. Default: a random one. */
+  /** The candidate's id. It must be unique, because two processes with the same id would both lead. Default: random. */
   id?: string;
-  /** How long nobody leads if this process dies. Default 10,000. */
+  /** How long the election has no working leader if this process dies. Default 10,000. */
   ttlMs?: number;
-  /** For others to see, such as the leader's address. */
+  /** Data that other clients can read, such as the leader's address. */
   data?: BodyOf<"put", typeof CANDIDATE>["data"];
 }
 
-/** The signal ends only the wait: the candidate withdraws, and this throws the signal's reason. */
+/** Waits until the candidate leads. If the signal aborts first, withdraws it and throws the signal's reason. */
 export async function campaign(quorate: Quorate, election: string, options: CampaignOptions): Promise<Guard> {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
   const path = { election, id };
@@ -34,7 +34,7 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
   };
   const watching = new AbortController();
   let guard: Guard | undefined;
-  // The stream only says when to ask. If it is refused, the next heartbeat brings the news.
+  // The stream only triggers an early heartbeat. If it is refused, the next regular heartbeat finds the change.
   const watch = async () => {
     for await (const { leader } of watchElection(quorate, election, watching.signal)) {
       if (guard && leader?.token !== guard.token) {
@@ -58,7 +58,8 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
       watched ??= watch().catch(() => undefined);
       if (state?.leader?.id === id) {
         const { token } = state.leader;
-        // Without the condition, a late renewal would stand again, and a late withdrawal would end a later campaign.
+        // Without this condition, a late renewal would rejoin the election, and a late withdrawal would end a later
+        // campaign.
         const headers = ifLock(election, token);
         const renew = async (call: CallOptions) => {
           if ((await stand({ ...call, headers })).leader?.token !== token) {
@@ -79,7 +80,7 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
   } catch (error) {
     watching.abort();
     if (signal?.aborted) {
-      // If this fails, the ttl ends the candidate.
+      // If the withdrawal fails, the candidate expires after its ttl.
       await withdraw(beatOptions(ttlMs)).catch(() => undefined);
     }
     throw error;

@@ -19,7 +19,10 @@ export class Group {
     this.#path = { group };
   }
 
-  /** Makes the group, or replaces its settings. `position` moves it, so leave that out where members start. */
+  /**
+   * Creates the group or replaces its settings. Omit `position` in a member's start-up code, because it moves the
+   * group.
+   */
   set(settings: GroupSettings = {}, options: CallOptions = {}): Promise<GroupInfo> {
     return this.#quorate.put("/v1/consumers/{group}", { ...options, path: this.#path, body: settings });
   }
@@ -33,14 +36,15 @@ export class Group {
   }
 
   /**
-   * Works as a member. Rooms are handled side by side, and the changes of each room one after the other. Resolves when
-   * the signal has aborted and all that was taken is handled. Throws when nodes refuse, as for a deleted group.
+   * Consumes changes as a member of the group. Rooms are handled concurrently, and the changes of each room in order.
+   * Resolves once the signal has aborted and all received changes are handled. Throws if the nodes refuse a request,
+   * for example because the group was deleted.
    */
   consume(handler: Handler, options: ConsumeOptions = {}): Promise<void> {
     return new Consumer(this.#quorate, this.#path.group, handler, options).run();
   }
 
-  /** The changes that failed too often. */
+  /** Lists the dead letters: changes that failed too many times. */
   dead(options: CallOptions = {}): AsyncGenerator<DeadLetter, void> {
     return entries(
       (query) => this.#quorate.get("/v1/consumers/{group}/dead", { ...options, path: this.#path, query }),
@@ -48,7 +52,7 @@ export class Group {
     );
   }
 
-  /** Delivers dead letters again: those at these positions, or the oldest. */
+  /** Redelivers the dead letters at these positions, or the oldest ones if no positions are given. */
   requeue(positions?: string[], options: CallOptions = {}): Promise<{ requeued: number; left: number }> {
     const input = { ...options, path: this.#path, body: { positions } };
     return this.#quorate.post("/v1/consumers/{group}/dead/requeue", input);

@@ -3,17 +3,20 @@ import { QuorateError, hasCode } from "../error.js";
 import { Heartbeat } from "./heartbeat.js";
 import { isPassing } from "./patience.js";
 
-/** The signal aborts this part of the ttl early: timers are late, clocks drift, and work needs time to stop. */
+/**
+ * The signal aborts early by this fraction of the ttl, because timers fire late, clocks drift, and work needs time to
+ * stop.
+ */
 const MARGIN = 0.1;
 
-/** What a guard keeps: a lock, or the lead in an election. */
+/** A held lock, or the leadership of an election. */
 export interface Grant {
   readonly name: string;
   readonly token: number;
   readonly ttlMs: number;
-  /** When the last request was sent that began the ttl, by `performance.now()`. */
+  /** The `performance.now()` time of the last request that started or renewed the ttl. */
   readonly sentAt: number;
-  /** Gives the milliseconds for which the grant lasts from before the call. */
+  /** Renews the grant. Returns how many milliseconds it lasts, counted from the start of the call. */
   renew(options: CallOptions): Promise<number>;
   release(options: CallOptions): Promise<unknown>;
 }
@@ -26,13 +29,13 @@ export function lockLost(detail: string): QuorateError {
   return new QuorateError({ code: "lock_lost", status: 412, detail, retryable: false });
 }
 
-/** Holds a lock or the lead, and renews it every third of its ttl. Always call `release()`, also after a loss. */
+/** Holds a lock or leadership, and renews it every third of its ttl. Always call `release()`, even after losing it. */
 export class Guard {
   /** The fencing token: each later grant has a larger one. */
   readonly token: number;
-  /** `If-Lock`: a write with these headers is refused once the grant is over. */
+  /** The `If-Lock` header. A write that carries it is refused once the grant has ended. */
   readonly headers: Record<string, string>;
-  /** Aborts with `lock_lost` before somebody else can get the grant by expiry, when a renewal is refused, and on release. */
+  /** Aborts with `lock_lost` shortly before the grant could expire, when a renewal is refused, and on release. */
   readonly signal: AbortSignal;
   readonly #grant: Grant;
   readonly #over = new AbortController();
@@ -63,7 +66,7 @@ export class Guard {
     });
   }
 
-  /** Looks at the clock, so it is also right after code that kept timers from running. */
+  /** Whether the grant is still held. It reads the clock, so it is correct even if blocking code delayed the timers. */
   get isHeld(): boolean {
     if (performance.now() >= this.#certainUntil) {
       this.#expire();
@@ -71,13 +74,16 @@ export class Guard {
     return !this.signal.aborted;
   }
 
-  /** Gives the grant back. It is no error if it was lost. If no node answers, this throws, and the ttl ends the grant. */
+  /**
+   * Releases the grant, and succeeds even if it was already lost. Throws if no node responds; the grant then expires
+   * after its ttl.
+   */
   release(options: CallOptions = {}): Promise<void> {
     this.#released ??= this.#release(options);
     return this.#released;
   }
 
-  /** @internal Renews at once, to learn whether the grant is over. */
+  /** @internal Renews immediately, to find out whether the grant has ended. */
   check(): void {
     this.#heartbeat.hurry();
   }

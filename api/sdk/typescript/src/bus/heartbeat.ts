@@ -2,25 +2,25 @@ import type { CallOptions } from "../calls.js";
 import { isPassing, rest } from "./patience.js";
 
 export const TTL_MS = 10_000;
-/** With a long ttl, one beat still ends after so long. `stop()` waits for it. */
+/** The maximum duration of one heartbeat call, even with a long ttl. `stop()` waits for a running call. */
 const BEAT_MS_MAX = 10_000;
-/** Beats that fail at once are not repeated faster than this. */
+/** The minimum interval between retries of a failed heartbeat. */
 const PAUSE_MIN_MS = 10;
 
-/** The options of one beat: after a silent node, it has as much time again for another one. */
+/** Returns the call options for one heartbeat. If one node is silent, half of the time remains to try another. */
 export function beatOptions(ttlMs: number): CallOptions {
   const deadlineMs = Math.min(Math.ceil(ttlMs / 2), BEAT_MS_MAX);
   return { deadlineMs, attemptMaxMs: deadlineMs / 2, withoutKey: true };
 }
 
-/** Repeats a call every third of a ttl, and at once after a failure that may pass. */
+/** Repeats a call every third of a ttl, and retries it immediately after a retryable error. */
 export class Heartbeat {
   readonly #stopping = new AbortController();
   readonly #ended: Promise<void>;
-  /** Ends the pause before the next beat. */
+  /** Aborted to cut short the pause before the next heartbeat. */
   #hurry = new AbortController();
 
-  /** `sentAt`: when the last beat was sent, by `performance.now()`. */
+  /** `sentAt` is the `performance.now()` time at which the last heartbeat was sent. */
   constructor(
     ttlMs: number,
     sentAt: number,
@@ -48,12 +48,12 @@ export class Heartbeat {
     this.#ended = run();
   }
 
-  /** Sends the next beat without its pause. */
+  /** Sends the next heartbeat immediately. */
   hurry(): void {
     this.#hurry.abort();
   }
 
-  /** Resolves when no beat is on its way. One that arrived after a removal would undo it. */
+  /** Stops, and resolves when no heartbeat is in flight. A heartbeat that arrived after a removal would undo it. */
   stop(): Promise<void> {
     this.#stopping.abort();
     this.hurry();

@@ -6,7 +6,7 @@ export type HookInfo = Answer<"get", "/v1/hooks/{hook}">;
 export type HookSettings = BodyOf<"put", "/v1/hooks/{hook}">;
 export type HookDelivery = Answer<"get", "/v1/hooks/{hook}/deliveries">["deliveries"][number];
 
-/** An outgoing hook: the leader posts each change to its URL. The receiver checks them with `verifyWebhook`. */
+/** An outgoing webhook: the leader posts each change to its URL. Receivers check the requests with `verifyWebhook`. */
 export class Hook {
   readonly #quorate: Quorate;
   readonly #path: { hook: string };
@@ -17,7 +17,7 @@ export class Hook {
     this.#path = { hook };
   }
 
-  /** Makes the hook, or replaces its settings and resumes it. Only this answer has the `secret`. */
+  /** Creates the hook, or replaces its settings and resumes it. Only this response contains the `secret`. */
   set(settings: HookSettings, options: CallOptions = {}): Promise<HookInfo & { secret: string }> {
     return this.#quorate.put("/v1/hooks/{hook}", { ...options, path: this.#path, body: settings });
   }

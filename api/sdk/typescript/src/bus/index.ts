@@ -1,4 +1,4 @@
-// Nothing outside this folder imports from it, so a bundle without the bus has none of it.
+// The exports of the bus. The rest of the client does not depend on this folder, so bundlers can leave it out.
 
 export { type BreakerOptions, CircuitBreaker, CircuitOpenError } from "./breaker.js";
 export { Bus } from "./bus.js";

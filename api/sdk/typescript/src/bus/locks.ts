@@ -8,25 +8,27 @@ import { TTL_MS, beatOptions } from "./heartbeat.js";
 import type { Stoppable } from "./patience.js";
 import { states } from "./states.js";
 
-/** The longest `wait_ms` that nodes take. A longer wait begins again at the end of the queue. */
+/** The largest `wait_ms` that nodes accept. A longer wait starts again at the back of the queue. */
 const WAIT_MS_MAX = 3_600_000;
-/** Between two requests, when the first came to nothing before its time. A wait with less left is over. */
+/** The pause before retrying a wait that failed early. With less time than this left, there is no retry. */
 const ASK_AGAIN_MS = 100;
-/** If so many first renewals are all slow, the guard begins with the little time that is left. */
+/**
+ * The maximum number of renewals right after acquiring. If all are slow, the guard starts with the time that is left.
+ */
 const RENEWALS_MAX = 3;
 
 export type LockInfo = Answer<"get", "/v1/locks/{lock}">;
 
 export interface LockOptions extends Stoppable {
-  /** A label for people. */
+  /** A label that helps people see who holds the lock. */
   owner?: string;
   /** How long others wait if this process dies. Default 10,000. */
   ttlMs?: number;
-  /** How long to wait for the lock; may be `Infinity`. Default 0. `signal` ends only the wait. */
+  /** How long to wait for the lock; may be `Infinity`. Default 0. `signal` cancels only the wait, not a held lock. */
   waitMs?: number;
   /** Shared holders exclude only exclusive ones. Default `exclusive`. */
   mode?: "exclusive" | "shared";
-  /** For others to see. */
+  /** Data that other clients can read. */
   data?: BodyOf<"put", "/v1/locks/{lock}">["data"];
 }
 
@@ -39,7 +41,7 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
   const take = async () => {
     let sentAt = performance.now();
     const body = { owner, ttl_ms: ttlMs, wait_ms: leftMs(), mode, data };
-    // All attempts have one key, which keeps the place in the queue through a failover.
+    // All attempts use one idempotency key, which keeps the position in the queue across a failover.
     const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path, body, signal });
     const renew = async (call: CallOptions) =>
       (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(asLost)).expires_in_ms;
@@ -47,7 +49,7 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
       quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(asLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
-      // The wait has used up the time that was certain.
+      // Waiting may have used up most of the ttl that the client can rely on, so renew first.
       for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX; renewals += 1) {
         sentAt = performance.now();
         sentAt -= ttlMs - (await renew({ signal, withoutKey: true }));
@@ -63,7 +65,7 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
     try {
       return await take();
     } catch (error) {
-      // A node that dies takes its waiters with it, and the locks that they got meanwhile.
+      // When a node dies, its waiters are removed, and so are the locks that they were granted in the meantime.
       const isOverEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
       if (!isOverEarly || leftMs() < ASK_AGAIN_MS) {
         throw error;
@@ -73,7 +75,7 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
   }
 }
 
-/** Once another user holds the lock, nodes answer its former holder with 403. */
+/** Rethrows a 403 as `lock_lost`. Nodes send 403 to a former holder once another user holds the lock. */
 function asLost(error: unknown): never {
   throw hasCode(error, "forbidden") ? lockLost((error as Error).message) : error;
 }

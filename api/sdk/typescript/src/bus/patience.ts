@@ -1,22 +1,22 @@
-// What the endless loops of the bus share: they outlast a cluster that is down, and end when they are told to.
+// Helpers for the bus's endless loops, which retry while the cluster is down and end when their signal aborts.
 
 import { QuorateError } from "../error.js";
 import { pauseAfter } from "../nodes.js";
 import { sleep } from "../time.js";
 
-/** A long poll asks again after so long. A node that froze in the middle of one is noticed no sooner. */
+/** The duration of one long poll. It takes at least this long to notice a node that froze during a poll. */
 export const POLL_MS = 10_000;
 
 export interface Stoppable {
   signal?: AbortSignal | undefined;
 }
 
-/** The cluster cannot serve now, but may later. */
+/** Returns whether the error is temporary, so that a retry may succeed. */
 export function isPassing(error: unknown): error is QuorateError {
   return error instanceof QuorateError && error.retryable;
 }
 
-/** Repeats the call until nodes answer or refuse. Undefined: the signal has aborted. */
+/** Retries the call until it succeeds or is refused. Returns `undefined` if the signal aborts. */
 export async function patiently<T>(
   call: () => Promise<T>,
   signal: AbortSignal | undefined,
@@ -43,7 +43,7 @@ export async function rest(ms: number, signal: AbortSignal | undefined): Promise
   await sleep(Math.max(ms, 0), signal).catch(() => undefined);
 }
 
-/** All entries of a list, one page after the other. */
+/** Yields all entries of a paginated list. */
 export async function* entries<Page extends { next_cursor?: string }, T>(
   read: (query: { cursor?: string; limit: number }) => Promise<Page>,
   entriesOf: (page: Page) => readonly T[],
@@ -56,7 +56,7 @@ export async function* entries<Page extends { next_cursor?: string }, T>(
   } while (cursor !== undefined);
 }
 
-/** Where errors go that nobody asked to hear of. */
+/** The default error handler. */
 export function logError(error: unknown): void {
   console.error(error);
 }

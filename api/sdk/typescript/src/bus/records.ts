@@ -9,15 +9,18 @@ import { entries } from "./patience.js";
 import { type Condition, type Operation, operation } from "./txn.js";
 
 const RECORD = "/v1/records/{collection}/{key}";
-/** If other writers keep winning for so long, `update` throws `precondition_failed`. */
+/** The default deadline of `update`. If it keeps conflicting for this long, it throws `precondition_failed`. */
 const UPDATE_MS_MAX = 30_000;
 
 export type StoredRecord<T> = Omit<Answer<"get", typeof RECORD>, "value"> & { value: T };
 
 export interface WriteOptions extends CallOptions {
-  /** The record is deleted after so long. Without it, a write makes the record permanent. */
+  /** The time after which the record is deleted. A write without it makes the record permanent. */
   ttlMs?: number;
-  /** Write only if the record has this `rev`, or with `null` if there is none. Otherwise `precondition_failed`. */
+  /**
+   * Write only if the record has this `rev`; with `null`, only if it does not exist. Otherwise the write throws
+   * `precondition_failed`.
+   */
   rev?: number | null;
 }
 
@@ -32,7 +35,7 @@ export class Records<T> {
     this.#collection = collection;
   }
 
-  /** Undefined: there is none. */
+  /** Returns the record, or `undefined` if it does not exist. */
   async get(key: string, options: CallOptions = {}): Promise<StoredRecord<T> | undefined> {
     try {
       return (await this.#quorate.get(RECORD, { ...options, path: this.#path(key) })) as StoredRecord<T>;
@@ -53,7 +56,9 @@ export class Records<T> {
     await this.#quorate.delete(RECORD, { ...guardedBy(options), path: this.#path(key) });
   }
 
-  /** Reads, changes and writes, and begins again if somebody else wrote in between. So `change` may be called often. */
+  /**
+   * Reads the record, applies `change` and writes the result. Retries on a conflict, so `change` may run many times.
+   */
   async update(
     key: string,
     change: (value: T | undefined) => T | Promise<T>,
@@ -76,7 +81,7 @@ export class Records<T> {
     }
   }
 
-  /** By key. Each page of up to 500 is one consistent state. */
+  /** Lists the records in key order. Each page of up to 500 records is read from one consistent state. */
   list({ prefix, ...options }: CallOptions & { prefix?: string } = {}): AsyncGenerator<StoredRecord<T>, void> {
     const path = { collection: this.#collection };
     return entries(
@@ -85,18 +90,18 @@ export class Records<T> {
     );
   }
 
-  /** For a transaction: the record is still as `get` gave it. With `undefined`: there is none. */
+  /** Returns a transaction condition: the record is still as `get` returned it, or is absent if given `undefined`. */
   unchanged(key: string, record: { rev: number } | undefined): Condition {
     const path = pathOf(RECORD, this.#path(key));
     return record ? { path, rev: record.rev } : { path, absent: true };
   }
 
-  /** For a transaction. */
+  /** Returns a transaction operation that writes the record. */
   toPut(key: string, value: T, { ttlMs }: Pick<WriteOptions, "ttlMs"> = {}): Operation {
     return operation("put", RECORD, { path: this.#path(key), body: { value, ttl_ms: ttlMs } });
   }
 
-  /** For a transaction. */
+  /** Returns a transaction operation that deletes the record. */
   toDelete(key: string): Operation {
     return operation("delete", RECORD, { path: this.#path(key) });
   }

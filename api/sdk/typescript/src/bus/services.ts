@@ -13,7 +13,10 @@ export type InstanceState = Omit<BodyOf<"put", typeof INSTANCE>, "ttl_ms">;
 export interface RegisterOptions {
   /** How long the instance is listed after this process has died. Default 10,000. */
   ttlMs?: number;
-  /** Why a heartbeat failed. Later ones are still sent, and bring a removed instance back. Default: `console.error`. */
+  /**
+   * Called when a heartbeat fails. Heartbeats continue, and register the instance again if it was removed. Default:
+   * `console.error`.
+   */
   onError?: (error: unknown) => void;
 }
 
@@ -28,7 +31,7 @@ export class Registration {
   readonly #path: Names;
   readonly #heartbeat: Heartbeat;
   #body: InstanceState & { ttl_ms: number };
-  /** Requests go one at a time, so that an older state does not overtake a newer one. */
+  /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
@@ -63,7 +66,7 @@ export class Registration {
     this.#heartbeat = new Heartbeat(body.ttl_ms, sentAt, (options) => this.#send({}, options), failed);
   }
 
-  /** Changes `health`, `address` or `attributes`. If this throws, heartbeats keep the former state. */
+  /** Changes `health`, `address` or `attributes`. If this throws, heartbeats keep sending the previous state. */
   async update(change: Partial<InstanceState>, options: CallOptions = {}): Promise<void> {
     if (this.#isClosed) {
       throw new TypeError("the registration is closed");
@@ -71,7 +74,7 @@ export class Registration {
     await this.#send(change, { ...options, withoutKey: true });
   }
 
-  /** Removes the instance. If no node answers, this throws, and the ttl removes it. */
+  /** Removes the instance. Throws if no node responds; the instance then expires after its ttl. */
   async close(options: CallOptions = {}): Promise<void> {
     this.#isClosed = true;
     await this.#heartbeat.stop();
@@ -105,7 +108,7 @@ export async function* watchService(
     const query = { healthy: "true", position, wait_ms: position === undefined ? 0 : POLL_MS } as const;
     return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
   };
-  // After a restore, the old position means nothing.
+  // A position expires when a backup is restored. In that case, read the current list without one.
   const anew = (error: unknown) => {
     if (!hasCode(error, "position_expired")) {
       throw error;

@@ -4,10 +4,10 @@ import { SseDecoder } from "../sse.js";
 import type { Stream } from "../transport.js";
 import { patiently, rest } from "./patience.js";
 
-/** Nodes say something every 15 s. A connection that is silent for longer is dead. */
+/** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
 const SILENT_MS_MAX = 20_000;
 
-/** Follows a stream that begins with the present state, over as many connections as it takes. */
+/** Yields the states from a stream that starts with the current state, and reconnects whenever the stream breaks. */
 export async function* states<T>(
   quorate: Quorate,
   path: string,
@@ -39,7 +39,7 @@ export async function* states<T>(
   }
 }
 
-/** Undefined after the end, an error or silence. */
+/** Reads the next chunk. Returns `undefined` if the stream has ended, has failed or was silent for too long. */
 async function read(stream: Stream): Promise<Uint8Array | undefined> {
   const timer = setTimeout(() => {
     stream.close();

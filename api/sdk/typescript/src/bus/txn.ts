@@ -6,7 +6,7 @@ export type TransactionResult = Answer<"post", "/v1/txn">;
 export type Condition = NonNullable<Transaction["if"]>[number];
 export type Operation = NonNullable<Transaction["then"]>[number];
 
-/** A write for a transaction, typed and encoded like a call of `Quorate`. */
+/** Builds a write operation for a transaction, with the same types and encoding as a call of `Quorate`. */
 export function operation<M extends Exclude<Method, "get">, P extends Path<M>>(
   method: M,
   path: P,

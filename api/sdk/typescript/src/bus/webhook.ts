@@ -1,9 +1,9 @@
 import type { ChangeData } from "./changes.js";
 
-/** Each signature costs one HMAC of the body. Later ones in the header are ignored. */
+/** The maximum number of signatures to check, because each costs one HMAC of the body. The rest are ignored. */
 const SIGNATURES_MAX = 8;
 
-/** What a hook posts. `id` is its `webhook-id`, which is the same in each repetition. */
+/** The payload that a hook posts. `id` is the `webhook-id` header, which stays the same across retries. */
 export type Webhook = {
   [Name in keyof ChangeData]: { id: string; type: Name; timestamp: string; position: string; room?: string } & (
     { gone?: undefined; data: ChangeData[Name] } | { gone: true; data: Record<string, never> }
@@ -15,7 +15,7 @@ export interface VerifyOptions {
   toleranceMs?: number;
 }
 
-/** The request is not from the hook, or is too old. Answer it with 401. */
+/** The request is not from the hook, or is too old. Respond with 401. */
 export class WebhookError extends Error {
   override readonly name = "WebhookError";
 }
@@ -23,8 +23,8 @@ export class WebhookError extends Error {
 type AnyHeaders = Pick<Headers, "get"> | Readonly<Record<string, string | readonly string[] | undefined>>;
 
 /**
- * Checks a request as Standard Webhooks says, and gives its content. `body` must be exactly what came, not JSON that was
- * parsed and written again. `headers` are those of `fetch` or of Node's `http`.
+ * Verifies a request according to the Standard Webhooks specification and returns its payload. `body` must be the raw
+ * body, not re-serialized JSON. `headers` may come from `fetch` or from Node's `http`.
  */
 export async function verifyWebhook(
   secret: string,
@@ -39,7 +39,7 @@ export async function verifyWebhook(
   const id = header(headers, "webhook-id");
   const timestamp = header(headers, "webhook-timestamp");
   if (!/^\d+$/.test(timestamp) || !(Math.abs(Date.now() - Number(timestamp) * 1000) <= toleranceMs)) {
-    throw new WebhookError("webhook-timestamp is not the present time");
+    throw new WebhookError("webhook-timestamp is invalid or too far from the current time");
   }
   const content = bytesOf(body);
   const signed = await new Blob([`${id}.${timestamp}.`, content]).arrayBuffer();
