@@ -125,10 +125,10 @@ pub fn is_drain(f: &str) -> bool {
 /// Returns whether `f` names an operation that writes to the cluster. Reads are recognised by the suffix of their name.
 /// `fence.` operations do not count, because the fence is a resource outside the cluster.
 pub fn is_write(f: &str) -> bool {
-    const LOOKS: [&str; 11] = [
+    const READ_SUFFIXES: [&str; 11] = [
         "read", "drain", "get", "list", "look", "stream", "deliver", "watch", "sync", "resume", "process",
     ];
-    !f.starts_with("fence.") && !LOOKS.iter().any(|word| f.ends_with(word))
+    !f.starts_with("fence.") && !READ_SUFFIXES.iter().any(|word| f.ends_with(word))
 }
 
 /// A history that many tasks record into concurrently.
@@ -136,7 +136,7 @@ pub struct History {
     clock: Clock,
     clients: AtomicU64,
     /// The recorded events. Locked for one push or one buffered line, never across an await.
-    written: Mutex<Written>,
+    written: Mutex<Recorded>,
 }
 
 impl std::fmt::Debug for History {
@@ -148,15 +148,15 @@ impl std::fmt::Debug for History {
 }
 
 #[derive(Debug)]
-struct Written {
+struct Recorded {
     /// The index of the next event.
     next: u64,
     ended: Ended,
-    place: Place,
+    sink: Sink,
 }
 
 #[derive(Debug)]
-enum Place {
+enum Sink {
     Memory(Vec<Event>),
     /// A file. Only one buffer is kept in memory, however long the history grows.
     File(BufWriter<File>, PathBuf),
@@ -170,13 +170,13 @@ impl Default for History {
 
 impl History {
     pub fn in_memory() -> Self {
-        Self::with(Place::Memory(Vec::new()))
+        Self::with(Sink::Memory(Vec::new()))
     }
 
     /// Writes every event to the file, as a line of JSON, and keeps none in memory.
     pub fn to_file(path: &Path) -> Result<Self> {
         let file = File::create(path).with_context(|| format!("failed to create {}", path.display()))?;
-        Ok(Self::with(Place::File(BufWriter::new(file), path.to_owned())))
+        Ok(Self::with(Sink::File(BufWriter::new(file), path.to_owned())))
     }
 
     /// Creates an in-memory history that uses the given clock instead of the machine's.
@@ -187,16 +187,16 @@ impl History {
         }
     }
 
-    fn with(place: Place) -> Self {
+    fn with(sink: Sink) -> Self {
         let begun = Instant::now();
         let clock = move || u64::try_from(begun.elapsed().as_nanos()).expect("584 years have not passed");
         Self {
             clock: Box::new(clock),
             clients: AtomicU64::new(0),
-            written: Mutex::new(Written {
+            written: Mutex::new(Recorded {
                 next: 0,
                 ended: Ended::default(),
-                place,
+                sink,
             }),
         }
     }
@@ -262,9 +262,9 @@ impl History {
                 Kind::Info => ended.unknown += 1,
             }
         }
-        match &mut written.place {
-            Place::Memory(events) => events.push(event),
-            Place::File(file, _) => {
+        match &mut written.sink {
+            Sink::Memory(events) => events.push(event),
+            Sink::File(file, _) => {
                 serde_json::to_writer(&mut *file, &event).expect("an event has string keys only, the disk has space");
                 file.write_all(b"\n").expect("the history's disk has space");
             }
@@ -288,9 +288,9 @@ impl History {
     /// Returns all events so far, reading them from the file if there is one.
     pub fn events(&self) -> Vec<Event> {
         let mut written = self.written.lock().expect("no holder of this lock panics");
-        let path = match &mut written.place {
-            Place::Memory(events) => return events.clone(),
-            Place::File(file, path) => {
+        let path = match &mut written.sink {
+            Sink::Memory(events) => return events.clone(),
+            Sink::File(file, path) => {
                 file.flush().expect("the history's disk has space");
                 path.clone()
             }
@@ -364,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_nothing_in_the_cluster_is_no_write() {
+    fn reads_and_fence_operations_are_not_writes() {
         for f in [READ, DRAIN, "register.read", "lock.look", "lock.drain", "fence.write"] {
             assert!(!is_write(f), "{f}");
         }
@@ -374,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn the_file_holds_what_memory_holds() {
+    fn events_are_read_back_from_the_file() {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let path = folder.path().join("history.jsonl");
         let history = History::to_file(&path).expect("the folder is writable");

@@ -35,7 +35,7 @@ pub struct Cut {
 }
 
 /// The interval between two bytes of a slow request.
-const DRIP: Duration = Duration::from_millis(200);
+const DRIP_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum number of silent connections that are being opened concurrently.
 const OPENED_AT_ONCE: usize = 64;
 
@@ -56,7 +56,7 @@ pub async fn attack(node: SocketAddr, crowd: Crowd, within: Duration) -> Result<
     let rest = async {
         let silent = async {
             let silent = open(node, crowd.silent).await?;
-            join_all(silent.into_iter().map(end)).await;
+            join_all(silent.into_iter().map(read_until_closed)).await;
             anyhow::Ok(())
         };
         let heads = try_join_all((0..crowd.heads).map(|_| drip(node, &head)));
@@ -99,7 +99,7 @@ async fn open(node: SocketAddr, count: usize) -> Result<Vec<TcpStream>> {
 }
 
 /// Reads until the node closes the connection.
-async fn end(mut socket: TcpStream) -> Vec<u8> {
+async fn read_until_closed(mut socket: TcpStream) -> Vec<u8> {
     let mut answer = Vec::new();
     while socket.read_buf(&mut answer).await.is_ok_and(|read| read > 0) {}
     answer
@@ -113,7 +113,7 @@ async fn drip(node: SocketAddr, begun: &[u8]) -> Result<Vec<u8>> {
     let mut answer = Vec::new();
     let read = async { while from_node.read_buf(&mut answer).await.is_ok_and(|read| read > 0) {} };
     let write = async {
-        let mut drips = tokio::time::interval(DRIP);
+        let mut drips = tokio::time::interval(DRIP_INTERVAL);
         loop {
             drips.tick().await;
             // Ignore write errors: the reading half notices when the connection is closed.
@@ -132,7 +132,7 @@ async fn flood(node: SocketAddr, cut: &AtomicUsize) {
     loop {
         // Retry if the node cannot accept a connection at the moment.
         let Ok(mut socket) = TcpStream::connect(node).await else {
-            tokio::time::sleep(DRIP).await;
+            tokio::time::sleep(DRIP_INTERVAL).await;
             continue;
         };
         let (mut from_node, mut to_node) = socket.split();

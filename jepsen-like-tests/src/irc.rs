@@ -25,7 +25,7 @@ pub fn parse(log: &[u8]) -> Vec<Line> {
 }
 
 fn line(whole: &str) -> Line {
-    spoken(whole).unwrap_or_else(|| Line {
+    text_or_action(whole).unwrap_or_else(|| Line {
         kind: "system",
         sender: "root".to_owned(),
         text: whole.to_owned(),
@@ -34,7 +34,7 @@ fn line(whole: &str) -> Line {
 }
 
 /// Parses a text message or an action. Returns `None` for any other line.
-fn spoken(whole: &str) -> Option<Line> {
+fn text_or_action(whole: &str) -> Option<Line> {
     let (stamp, rest) = whole.split_once("] ")?;
     let (hours, minutes) = stamp.strip_prefix('[')?.split_once(':')?;
     let clock = Some(two_digits(hours, 24)? * 60 + two_digits(minutes, 60)?);

@@ -181,7 +181,7 @@ impl std::error::Error for Usage {}
 
 fn run_command(args: RunArgs) -> Result<u8> {
     if let Some(binary) = &args.binary {
-        name_binary(binary)?;
+        reexec_with_binary(binary)?;
     }
     let seed = args.seed.unwrap_or_else(|| u64::from(rand::random::<u32>()));
     let workloads = chosen_workloads(&args.workload)?;
@@ -272,7 +272,7 @@ fn isolate() -> Option<Isolation> {
 }
 
 /// Re-executes this program with `QUORATE_BIN` set, because the rest of the harness reads the path from there.
-fn name_binary(binary: &Path) -> Result<()> {
+fn reexec_with_binary(binary: &Path) -> Result<()> {
     let binary = match binary.canonicalize() {
         Ok(binary) if binary.is_file() => binary,
         _ => bail!(Usage(format!("{} is not a file", binary.display()))),
@@ -352,11 +352,11 @@ fn check(args: &CheckArgs) -> Result<u8> {
     let idle = verdicts.iter().filter(|verdict| verdict.judged() == 0).count();
     let vacuous = if named { idle > 0 } else { idle == verdicts.len() };
     let conclusion = Conclusion::of(violations, unjudged + usize::from(vacuous));
-    println!("{} events: {}", events.len(), in_words(conclusion));
+    println!("{} events: {}", events.len(), describe(conclusion));
     Ok(conclusion.exit_code())
 }
 
-fn in_words(conclusion: Conclusion) -> &'static str {
+fn describe(conclusion: Conclusion) -> &'static str {
     match conclusion {
         Conclusion::Passed => "no violation",
         Conclusion::Failed => "failed",
@@ -378,7 +378,7 @@ fn list(here: bool) -> Result<u8> {
     let mut refused = BTreeMap::new();
     if here {
         let isolation = isolate();
-        refused = runtime()?.block_on(refused_here(isolation))?;
+        refused = runtime()?.block_on(unavailable_faults(isolation))?;
     }
     println!("workloads");
     for workload in workloads::all().into_iter().chain(workloads::controls()) {
@@ -399,7 +399,7 @@ fn list(here: bool) -> Result<u8> {
 }
 
 /// Returns the fault kinds that cannot be injected on this machine, with the reasons. Starts a cluster to find out.
-async fn refused_here(isolation: Option<Isolation>) -> Result<BTreeMap<&'static str, String>> {
+async fn unavailable_faults(isolation: Option<Isolation>) -> Result<BTreeMap<&'static str, String>> {
     let cluster = Cluster::options().for_faults(isolation).named_peers().start().await?;
     let refused = nemesis::all()
         .into_iter()

@@ -59,11 +59,11 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_last_reason_is_told_when_time_is_up() {
-        let mut looks = 0;
+    async fn the_last_reason_is_reported_on_time_out() {
+        let mut polls = 0;
         let failed = eventually("three polls", Duration::from_millis(1), async || {
-            looks += 1;
-            Err::<(), _>(format!("poll {looks}"))
+            polls += 1;
+            Err::<(), _>(format!("poll {polls}"))
         })
         .await;
         let text = failed.expect_err("the probe never succeeds").to_string();
@@ -75,10 +75,10 @@ mod tests {
 
     #[tokio::test]
     async fn the_first_success_ends_the_waiting() {
-        let mut looks = 0;
+        let mut polls = 0;
         let value = eventually("third poll", Duration::from_secs(60), async || {
-            looks += 1;
-            if looks == 3 { Ok(looks) } else { Err("too early") }
+            polls += 1;
+            if polls == 3 { Ok(polls) } else { Err("too early") }
         })
         .await;
         assert_eq!(value.expect("the third poll succeeds"), 3);

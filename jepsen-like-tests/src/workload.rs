@@ -122,7 +122,7 @@ impl Chat {
         });
         self.history.record(process, Kind::Invoke, SEND, begun);
         let call = Call::post(messages(room), &json!({ "text": text, "client_id": text })).timeout(timeout);
-        let sent = sort_out(self.cluster.send(node, call).await);
+        let sent = classify(self.cluster.send(node, call).await);
         let (kind, entry) = match &sent {
             Sent::Committed { seq, .. } => (
                 Kind::Ok,
@@ -350,7 +350,7 @@ pub fn page_of(answer: &Answer) -> Result<(Vec<(u64, String)>, u64)> {
 
 /// Classifies the response to a write. Its `outcome` field decides, as the API documents. A response that cannot be
 /// interpreted counts as an unknown outcome.
-fn sort_out(answer: Result<Answer, NoAnswer>) -> Sent {
+fn classify(answer: Result<Answer, NoAnswer>) -> Sent {
     let answer = match answer {
         Ok(answer) => answer,
         Err(error @ NoAnswer::NotSent(_)) => return Sent::NotSent(error.to_string()),
@@ -371,14 +371,14 @@ fn sort_out(answer: Result<Answer, NoAnswer>) -> Sent {
 /// Checks that `seqs` is exactly 1 to `last`, in order and without duplicates.
 pub fn each_once(seqs: &[u64], last: u64) -> Result<()> {
     let mut seen = HashSet::new();
-    for (place, seq) in seqs.iter().enumerate() {
+    for (index, seq) in seqs.iter().enumerate() {
         if !seen.insert(*seq) {
-            bail!("seq {seq} arrived twice (index {place})");
+            bail!("seq {seq} arrived twice (index {index})");
         }
         ensure!(
-            *seq == place as u64 + 1,
-            "expected seq {} at index {place}, got {seq}",
-            place + 1
+            *seq == index as u64 + 1,
+            "expected seq {} at index {index}, got {seq}",
+            index + 1
         );
     }
     ensure!(

@@ -174,8 +174,8 @@ mod tests {
     use super::*;
     use crate::cluster::isolation;
 
-    const SOON: Duration = Duration::from_secs(10);
-    const WAITED: Duration = Duration::from_millis(400);
+    const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+    const SHORT_TIMEOUT: Duration = Duration::from_millis(400);
 
     /// Creates two namespaces and a listener in the second one.
     fn places(name: &str) -> Option<(Namespaces, TcpListener, SocketAddr)> {
@@ -187,13 +187,13 @@ mod tests {
                 .expect("root may make namespaces");
         }
         let address = SocketAddr::from(([10, 77, 0, 2], 4000));
-        let listener = at(2, move || {
+        let listener = in_namespace(2, move || {
             TcpListener::bind(address).expect("the address belongs to this namespace")
         });
         Some((namespaces, listener, address))
     }
 
-    fn at<T: Send + 'static>(slot: u64, work: impl FnOnce() -> T + Send + 'static) -> T {
+    fn in_namespace<T: Send + 'static>(slot: u64, work: impl FnOnce() -> T + Send + 'static) -> T {
         let thread = std::thread::spawn(move || {
             Namespaces::move_thread(slot).expect("root may enter it");
             work()
@@ -202,12 +202,12 @@ mod tests {
     }
 
     fn dial_from(slot: u64, address: SocketAddr) -> bool {
-        at(slot, move || TcpStream::connect_timeout(&address, WAITED).is_ok())
+        in_namespace(slot, move || TcpStream::connect_timeout(&address, SHORT_TIMEOUT).is_ok())
     }
 
     #[test]
-    fn packets_of_one_place_are_refused_and_those_of_others_arrive() {
-        let name = "cluster::namespaces::tests::packets_of_one_place_are_refused_and_those_of_others_arrive";
+    fn packets_from_one_namespace_are_dropped_and_others_arrive() {
+        let name = "cluster::namespaces::tests::packets_from_one_namespace_are_dropped_and_others_arrive";
         let Some((namespaces, _listener, address)) = places(name) else {
             return;
         };
@@ -215,21 +215,21 @@ mod tests {
         let refused = Refused::From(IpAddr::from([10, 77, 0, 1]));
         namespaces.refuse(2, &refused).expect("root may filter");
         assert!(!dial_from(1, address));
-        TcpStream::connect_timeout(&address, SOON).expect("packets from outside are accepted");
+        TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).expect("packets from outside are accepted");
         namespaces
             .refuse(2, &Refused::From(namespaces.outside()))
             .expect("root may filter");
-        TcpStream::connect_timeout(&address, WAITED).expect_err("outside is refused as well");
+        TcpStream::connect_timeout(&address, SHORT_TIMEOUT).expect_err("outside is refused as well");
         namespaces.accept(2, &refused).expect("it was refused");
         assert!(dial_from(1, address));
         namespaces.accept_all().expect("root may filter");
-        TcpStream::connect_timeout(&address, SOON).expect("no packets are dropped");
+        TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).expect("no packets are dropped");
     }
 
     #[test]
-    fn all_packets_lost_are_no_connection() {
+    fn no_connection_is_possible_when_all_packets_are_dropped() {
         let Some((namespaces, _listener, address)) =
-            places("cluster::namespaces::tests::all_packets_lost_are_no_connection")
+            places("cluster::namespaces::tests::no_connection_is_possible_when_all_packets_are_dropped")
         else {
             return;
         };
@@ -240,18 +240,18 @@ mod tests {
     }
 
     #[test]
-    fn a_link_is_diverted_to_the_proxy_of_its_place() {
+    fn a_link_is_redirected_to_the_proxy_in_its_namespace() {
         let Some((namespaces, _listener, address)) =
-            places("cluster::namespaces::tests::a_link_is_diverted_to_the_proxy_of_its_place")
+            places("cluster::namespaces::tests::a_link_is_redirected_to_the_proxy_in_its_namespace")
         else {
             return;
         };
         let port = namespaces.divert(1, 2, address.ip()).expect("root may divert");
-        let proxy = at(1, move || {
+        let proxy = in_namespace(1, move || {
             TcpListener::bind(proxy_address(port)).expect("the port is free")
         });
-        let mut near = at(1, move || {
-            TcpStream::connect_timeout(&SocketAddr::new(address.ip(), LINK_PORT), SOON).expect("the proxy listens")
+        let mut near = in_namespace(1, move || {
+            TcpStream::connect_timeout(&SocketAddr::new(address.ip(), LINK_PORT), CONNECT_TIMEOUT).expect("the proxy listens")
         });
         let (mut far, _) = proxy.accept().expect("it was diverted here");
         near.write_all(b"x").expect("they are connected");

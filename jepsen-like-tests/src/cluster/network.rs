@@ -65,8 +65,8 @@ impl Network {
         let listener = TcpListener::bind(entry)
             .await
             .with_context(|| format!("failed to listen for the links to node {id}"))?;
-        self.enter(id, slot);
-        let links = Links {
+        self.register(id, slot);
+        let links = ProxyConfig {
             caller: Caller::Traced(self.diallers.clone()),
             to: slot,
             entry,
@@ -86,14 +86,14 @@ impl Network {
             let occupants = self.occupants.read().expect("no holder of this lock panics");
             occupants.keys().copied().filter(|other| *other != slot).collect()
         };
-        self.enter(id, slot);
+        self.register(id, slot);
         let mut threads = self.threads.lock().expect("no holder of this lock panics");
         for (from, to) in others.into_iter().flat_map(|other| [(other, slot), (slot, other)]) {
             if threads.contains_key(&(from, to)) {
                 continue;
             }
             let port = namespaces.divert(from, to, block.peer(to).ip())?;
-            let links = Links {
+            let links = ProxyConfig {
                 caller: Caller::At(from),
                 to,
                 entry: namespaces::proxy_address(port),
@@ -106,7 +106,7 @@ impl Network {
         Ok(())
     }
 
-    fn enter(&self, id: u64, slot: u64) {
+    fn register(&self, id: u64, slot: u64) {
         self.occupants
             .write()
             .expect("no holder of this lock panics")
@@ -233,7 +233,7 @@ enum Caller {
 
 /// The configuration of a proxy, which forwards connections to the node in one slot.
 #[derive(Clone)]
-struct Links {
+struct ProxyConfig {
     caller: Caller,
     to: u64,
     entry: SocketAddr,
@@ -242,7 +242,7 @@ struct Links {
     occupants: Occupants,
 }
 
-impl Links {
+impl ProxyConfig {
     /// Returns the two flows of a connection: from the node that opened it, and back. Returns `None` if that node
     /// cannot be identified because it is already gone.
     async fn of(&self, far: SocketAddr) -> Option<(Arc<Flow>, Arc<Flow>)> {
@@ -270,7 +270,7 @@ struct ProxyThread {
 
 impl ProxyThread {
     /// Starts the thread and waits until the proxy listens.
-    fn start(slot: u64, links: Links) -> Result<Self> {
+    fn start(slot: u64, links: ProxyConfig) -> Result<Self> {
         let (stop, stopped) = tokio::sync::oneshot::channel();
         let (ready, listens) = std::sync::mpsc::sync_channel(1);
         let thread = std::thread::spawn(move || {
@@ -314,7 +314,7 @@ impl Drop for ProxyThread {
     }
 }
 
-async fn proxy(listener: TcpListener, links: Links) {
+async fn proxy(listener: TcpListener, links: ProxyConfig) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {

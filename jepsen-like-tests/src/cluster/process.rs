@@ -197,18 +197,18 @@ pub(super) fn tied_to_this_process(binary: &OsStr) -> Command {
 /// Spawns the command from a thread that lives as long as this process. The kernel sends the parent-death signal when
 /// the spawning *thread* exits, and a test's own threads are short-lived.
 pub(super) fn spawn(command: Command) -> io::Result<Child> {
-    type Order = (Command, mpsc::SyncSender<io::Result<Child>>);
-    static SPAWNER: OnceLock<mpsc::SyncSender<Order>> = OnceLock::new();
+    type SpawnRequest = (Command, mpsc::SyncSender<io::Result<Child>>);
+    static SPAWNER: OnceLock<mpsc::SyncSender<SpawnRequest>> = OnceLock::new();
     let spawner = SPAWNER.get_or_init(|| {
         // The channel needs no buffer, because each caller waits for its child.
-        let (orders, taken) = mpsc::sync_channel::<Order>(0);
+        let (requests, taken) = mpsc::sync_channel::<SpawnRequest>(0);
         std::thread::spawn(move || {
             for (mut command, reply) in taken {
                 // The caller waits for the reply, so the channel cannot be closed.
                 let _ = reply.send(command.spawn());
             }
         });
-        orders
+        requests
     });
     let (reply, child) = mpsc::sync_channel(1);
     spawner.send((command, reply)).expect("the spawning thread never ends");
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn output_goes_to_the_log_and_the_end_is_seen() {
+    async fn output_is_logged_and_the_exit_is_detected() {
         let (_folder, process) = shell("echo out; echo err >&2; exit 3");
         let status = process
             .wait_end(Duration::from_secs(10))

@@ -47,7 +47,7 @@ fn a_register_is_the_cas_register_of_knossos() {
 }
 
 #[test]
-fn without_a_key_values_are_pairs_with_it() {
+fn without_a_key_filter_values_are_key_value_pairs() {
     let lines = lines(edn::write, None);
     assert_eq!(lines.len(), 11);
     let send =
@@ -69,7 +69,7 @@ fn porcupine_gets_calls_and_returns_and_nothing_that_did_not_happen() {
 }
 
 #[test]
-fn a_compare_and_set_on_a_rev_that_nobody_saw_cannot_be_written() {
+fn a_compare_and_set_on_an_unseen_rev_cannot_be_exported() {
     let mut events = events();
     events.retain(|event| event.index < 1 || event.index > 4);
     let error = edn::write(&events, Some("x"), &mut Vec::new()).expect_err("the old value is not known");

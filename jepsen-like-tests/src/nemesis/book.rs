@@ -17,24 +17,24 @@ use crate::cluster::Process;
 #[derive(Debug, Clone, Default)]
 pub struct Book {
     /// Locked only for a lookup or an update, never across an await.
-    pages: Arc<Mutex<Pages>>,
+    state: Arc<Mutex<State>>,
     /// Held during a membership change, because the cluster accepts only one at a time.
     changing: Arc<tokio::sync::Mutex<()>>,
 }
 
 #[derive(Debug, Default)]
-struct Pages {
+struct State {
     /// The claimed nodes, and whether each one is expected to exit.
     claims: BTreeMap<u64, Ends>,
     /// The active kinds of faults that must not overlap with themselves.
     kinds: BTreeSet<&'static str>,
     damaged: BTreeSet<u64>,
-    mends: JoinSet<Result<()>>,
+    repairs: JoinSet<Result<()>>,
     /// A description of each node that exited although no fault explains it.
     unexpected: BTreeMap<u64, String>,
-    /// The panics found in the nodes' logs. `looked_through` holds the number of bytes scanned in each log.
+    /// The panics found in the nodes' logs. `scanned_bytes` holds the number of bytes scanned in each log.
     panics: Vec<String>,
-    looked_through: BTreeMap<u64, u64>,
+    scanned_bytes: BTreeMap<u64, u64>,
     /// A description of each case in which a node served damaged state.
     served_damage: Vec<String>,
 }
@@ -65,17 +65,17 @@ pub(crate) struct Only {
 pub(crate) type Change = tokio::sync::OwnedMutexGuard<()>;
 
 impl Book {
-    fn pages(&self) -> MutexGuard<'_, Pages> {
-        self.pages.lock().expect("no holder of this lock panics")
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("no holder of this lock panics")
     }
 
     /// Claims all of these nodes. Claims nothing and returns `None` if one is already claimed or `ids` is empty.
     pub(crate) fn claim(&self, ids: &[u64], ends: Ends) -> Option<Claim> {
-        let mut pages = self.pages();
-        if ids.is_empty() || ids.iter().any(|id| pages.claims.contains_key(id)) {
+        let mut state = self.state();
+        if ids.is_empty() || ids.iter().any(|id| state.claims.contains_key(id)) {
             return None;
         }
-        pages.claims.extend(ids.iter().map(|id| (*id, ends)));
+        state.claims.extend(ids.iter().map(|id| (*id, ends)));
         Some(Claim {
             book: self.clone(),
             ids: ids.to_vec(),
@@ -84,17 +84,17 @@ impl Book {
 
     /// Returns the nodes in `ids` that are not claimed.
     pub(crate) fn unclaimed(&self, ids: Vec<u64>) -> Vec<u64> {
-        let pages = self.pages();
-        ids.into_iter().filter(|id| !pages.claims.contains_key(id)).collect()
+        let state = self.state();
+        ids.into_iter().filter(|id| !state.claims.contains_key(id)).collect()
     }
 
-    fn ends_are_meant(&self, id: u64) -> bool {
-        self.pages().claims.get(&id) == Some(&Ends::AreMeant)
+    fn exit_is_expected(&self, id: u64) -> bool {
+        self.state().claims.get(&id) == Some(&Ends::AreMeant)
     }
 
     /// Marks this kind of fault as active. Returns `None` if it already is.
     pub(crate) fn only(&self, kind: &'static str) -> Option<Only> {
-        let first = self.pages().kinds.insert(kind);
+        let first = self.state().kinds.insert(kind);
         first.then(|| Only {
             book: self.clone(),
             kind,
@@ -105,7 +105,7 @@ impl Book {
     /// replaced.
     pub(crate) fn try_change(&self) -> Option<Change> {
         let change = self.changing.clone().try_lock_owned().ok()?;
-        self.pages().damaged.is_empty().then_some(change)
+        self.state().damaged.is_empty().then_some(change)
     }
 
     /// Waits for the lock for membership changes.
@@ -116,70 +116,70 @@ impl Book {
     /// Records that the disk of node `id` is about to be damaged. Returns `false` if more than a minority of the
     /// `voters` would then be damaged, or if the set of voters is changing.
     pub(crate) fn damage(&self, id: u64, voters: usize) -> bool {
-        let mut pages = self.pages();
+        let mut state = self.state();
         // If no node is damaged, a change in progress is an ordinary one, which may alter the number of voters.
         // Replacements of damaged nodes need no such check, because they wait for each other.
-        let others_change = pages.damaged.is_empty() && self.changing.try_lock().is_err();
+        let others_change = state.damaged.is_empty() && self.changing.try_lock().is_err();
         let minority = (voters.saturating_sub(1)) / 2;
-        if others_change || pages.damaged.len() >= minority {
+        if others_change || state.damaged.len() >= minority {
             return false;
         }
-        pages.damaged.insert(id)
+        state.damaged.insert(id)
     }
 
     /// Clears the node's damage mark, usually because the node has been replaced.
     pub(crate) fn replaced(&self, id: u64) {
-        self.pages().damaged.remove(&id);
+        self.state().damaged.remove(&id);
     }
 
     pub(crate) fn damaged(&self) -> Vec<u64> {
-        self.pages().damaged.iter().copied().collect()
+        self.state().damaged.iter().copied().collect()
     }
 
     /// Runs a repair in the background. `heal_all` waits for it.
     pub(crate) fn mend(&self, work: impl Future<Output = Result<()>> + Send + 'static) {
-        self.pages().mends.spawn(work);
+        self.state().repairs.spawn(work);
     }
 
     /// Takes the tasks that [`Book::mend`] has started.
     pub(crate) fn take_mends(&self) -> JoinSet<Result<()>> {
-        std::mem::take(&mut self.pages().mends)
+        std::mem::take(&mut self.state().repairs)
     }
 
-    /// Records that the node's process has exited, unless that was expected. `told` provides the description.
-    pub(crate) fn ended(&self, id: u64, told: impl FnOnce() -> Option<String>) {
-        if self.ends_are_meant(id) || self.pages().unexpected.contains_key(&id) {
+    /// Records that the node's process has exited, unless that was expected. Calls `description` only if needed.
+    pub(crate) fn ended(&self, id: u64, description: impl FnOnce() -> Option<String>) {
+        if self.exit_is_expected(id) || self.state().unexpected.contains_key(&id) {
             return;
         }
-        if let Some(told) = told() {
-            self.pages().unexpected.insert(id, told);
+        if let Some(description) = description() {
+            self.state().unexpected.insert(id, description);
         }
     }
 
     /// Scans the new part of the node's log for panics.
     pub(crate) fn look_for_panics(&self, id: u64, process: &Process) {
-        let before = self.pages().looked_through.get(&id).copied().unwrap_or_default();
+        let before = self.state().scanned_bytes.get(&id).copied().unwrap_or_default();
         let log = process.log_since(before);
         // Leave an incomplete last line for the next scan.
         let whole = log.rfind('\n').map_or(0, |end| end + 1);
-        let mut pages = self.pages();
-        pages.looked_through.insert(id, before + whole as u64);
+        let mut state = self.state();
+        state.scanned_bytes.insert(id, before + whole as u64);
         let panics = log[..whole].lines().filter(|line| line.contains("panicked"));
-        pages
+        state
             .panics
             .extend(panics.map(|line| format!("node {id} had a panic: {line}")));
     }
 
     /// Records that a node served damaged data instead of refusing or exiting.
-    pub(crate) fn serves_damage(&self, told: String) {
-        self.pages().served_damage.push(told);
+    pub(crate) fn serves_damage(&self, description: String) {
+        self.state().served_damage.push(description);
     }
 
     /// Returns all unexpected exits, panics and cases of serving damaged data. Each one fails the run.
     pub(crate) fn unexpected(&self) -> Vec<String> {
-        let pages = self.pages();
-        let found = pages.unexpected.values().chain(&pages.panics);
-        found.chain(&pages.served_damage).cloned().collect()
+        let state = self.state();
+        let found = state.unexpected.values().chain(&state.panics);
+        found.chain(&state.served_damage).cloned().collect()
     }
 }
 
@@ -191,16 +191,16 @@ impl Claim {
 
 impl Drop for Claim {
     fn drop(&mut self) {
-        let mut pages = self.book.pages();
+        let mut state = self.book.state();
         for id in &self.ids {
-            pages.claims.remove(id);
+            state.claims.remove(id);
         }
     }
 }
 
 impl Drop for Only {
     fn drop(&mut self) {
-        self.book.pages().kinds.remove(self.kind);
+        self.book.state().kinds.remove(self.kind);
     }
 }
 
@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_claimed_by_one_at_a_time() {
+    fn a_node_has_one_claim_at_a_time() {
         let book = Book::default();
         let claim = book.claim(&[1, 2], Ends::AreMeant).expect("the nodes are unclaimed");
         assert!(book.claim(&[2, 3], Ends::AreMeant).is_none());
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_minority_is_damaged_and_until_it_is_replaced_nobody_else_leaves() {
+    fn damage_is_limited_to_a_minority_and_blocks_membership_changes() {
         let book = Book::default();
         assert!(book.damage(1, 5) && book.damage(2, 5));
         assert!(!book.damage(3, 5), "three of five");
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_counts_unless_it_was_meant() {
+    fn an_exit_is_recorded_unless_it_was_expected() {
         let book = Book::default();
         let claim = book.claim(&[1], Ends::AreMeant).expect("the node is unclaimed");
         book.ended(1, || Some("one".into()));

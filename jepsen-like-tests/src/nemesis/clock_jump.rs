@@ -33,18 +33,18 @@ impl Fault for ClockJump {
         cluster.has_movable_clocks()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let Some(only) = cluster.book.only(self.kind()) else {
             return Ok(None);
         };
         let leader = cluster.leader_now().await;
         let mut ids = cluster.ids();
-        ids.shuffle(dice);
-        ids.truncate(dice.random_range(1..=ids.len()));
+        ids.shuffle(rng);
+        ids.truncate(rng.random_range(1..=ids.len()));
         let mut jumps = Vec::new();
         for id in &ids {
-            let far = JUMPS_S.choose(dice).copied().unwrap_or(1);
-            let offset_s = if dice.random_bool(0.5) { far } else { -far };
+            let far = JUMPS_S.choose(rng).copied().unwrap_or(1);
+            let offset_s = if rng.random_bool(0.5) { far } else { -far };
             cluster.set_clock(*id, offset_s)?;
             jumps.push(format!("{} by {offset_s:+} s", pick::told(&[*id], leader)));
         }
@@ -52,7 +52,7 @@ impl Fault for ClockJump {
         Ok(Some(Begun {
             what: jumps.join(", "),
             nodes,
-            lasts: pick::between(dice, 1000, 6000),
+            lasts: pick::between(rng, 1000, 6000),
             heal: async move {
                 let back = ids.iter().try_for_each(|id| cluster.set_clock(*id, 0));
                 drop(only);

@@ -25,7 +25,7 @@ use crate::cluster::Cluster;
 use crate::http::Call;
 
 /// The time-out for comparing the nodes' states. If it passes, the comparison is skipped.
-const COMPARED_WITHIN: Duration = Duration::from_secs(10);
+const COMPARE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of bits flipped in one file.
 const FLIPS_MAX: usize = 8;
 
@@ -46,8 +46,8 @@ impl Fault for BitFlip {
         replaceable(cluster)
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        begin(cluster, dice, flip).await
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        begin(cluster, rng, flip).await
     }
 }
 
@@ -65,8 +65,8 @@ impl Fault for Truncate {
         replaceable(cluster)
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        begin(cluster, dice, cut).await
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        begin(cluster, rng, truncate).await
     }
 }
 
@@ -81,9 +81,9 @@ pub(super) fn replaceable(cluster: &Cluster) -> Result<(), String> {
 /// be damaged.
 pub(super) async fn stop_victim(
     cluster: &Arc<Cluster>,
-    dice: &mut ChaCha8Rng,
+    rng: &mut ChaCha8Rng,
 ) -> Result<Option<(pick::Victim, Claim)>> {
-    let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
+    let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
         return Ok(None);
     };
     if !cluster.book.damage(victim.id, cluster.ids().len()) {
@@ -95,17 +95,17 @@ pub(super) async fn stop_victim(
 
 type Damage = fn(&Path, &mut ChaCha8Rng) -> Result<String>;
 
-async fn begin(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, damage: Damage) -> Result<Option<Begun>> {
-    let Some((victim, claim)) = stop_victim(cluster, dice).await? else {
+async fn begin(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, damage: Damage) -> Result<Option<Begun>> {
+    let Some((victim, claim)) = stop_victim(cluster, rng).await? else {
         return Ok(None);
     };
     let id = victim.id;
     let node = cluster.node(id);
     let found = files(node.data());
     let classes: BTreeSet<String> = found.iter().map(|file| class(file)).collect();
-    let class_hit = classes.into_iter().choose(dice);
+    let class_hit = classes.into_iter().choose(rng);
     let hit: Vec<&PathBuf> = found.iter().filter(|file| Some(class(file)) == class_hit).collect();
-    let Some(file) = hit.choose(dice) else {
+    let Some(file) = hit.choose(rng) else {
         // There is no file to damage, so the node is intact.
         cluster.book.replaced(id);
         cluster.restart(id)?;
@@ -113,16 +113,16 @@ async fn begin(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, damage: Damage) ->
         return Ok(None);
     };
     let within = file.strip_prefix(node.data())?.display().to_string();
-    let done = format!("{within}: {}", damage(file, dice)?);
+    let done = format!("{within}: {}", damage(file, rng)?);
     cluster.restart(id)?;
     let cluster = cluster.clone();
     Ok(Some(Begun {
         what: format!("{}: {done}", victim.what),
         nodes: vec![id],
-        lasts: pick::between(dice, 2000, 6000),
+        lasts: pick::between(rng, 2000, 6000),
         heal: async move {
-            let mended = cluster.clone();
-            cluster.book.mend(replace(mended, claim, done));
+            let shared = cluster.clone();
+            cluster.book.mend(replace(shared, claim, done));
             Ok(())
         }
         .boxed(),
@@ -134,8 +134,8 @@ pub(super) async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -
     let id = claim.ids()[0];
     // Record the finding before anything else can fail.
     if let Some(wrong) = shows_wrong_state(&cluster, id).await {
-        let told = format!("node {id} serves damaged data ({done}): {wrong}");
-        cluster.book.serves_damage(told);
+        let finding = format!("node {id} serves damaged data ({done}): {wrong}");
+        cluster.book.serves_damage(finding);
     }
     let change = cluster.book.change().await;
     if cluster.node(id).process().runs() {
@@ -152,7 +152,7 @@ pub(super) async fn replace(cluster: Arc<Cluster>, claim: Claim, done: String) -
 async fn shows_wrong_state(cluster: &Cluster, id: u64) -> Option<String> {
     let via = cluster.leader_now().await?;
     let answer = cluster
-        .try_send(via, Call::get("/v1/cluster/verify"), COMPARED_WITHIN)
+        .try_send(via, Call::get("/v1/cluster/verify"), COMPARE_TIMEOUT)
         .await?;
     let compared = answer.json().ok()?;
     let nodes = compared["nodes"].as_array()?;
@@ -195,34 +195,34 @@ fn class(file: &Path) -> String {
 }
 
 /// Returns the file's length up to its last non-zero byte, because log files are preallocated with zeros.
-fn written(file: &Path) -> Result<u64> {
+fn used_length(file: &Path) -> Result<u64> {
     let bytes = fs::read(file)?;
     let last = bytes.iter().rposition(|byte| *byte != 0);
     Ok(last.map_or(bytes.len(), |last| last + 1) as u64)
 }
 
-fn flip(file: &Path, dice: &mut ChaCha8Rng) -> Result<String> {
+fn flip(file: &Path, rng: &mut ChaCha8Rng) -> Result<String> {
     let open = File::options().read(true).write(true).open(file)?;
-    let length = written(file)?;
-    let flips = dice.random_range(1..=FLIPS_MAX);
+    let length = used_length(file)?;
+    let flips = rng.random_range(1..=FLIPS_MAX);
     for _ in 0..flips {
-        let at = dice.random_range(0..length);
+        let at = rng.random_range(0..length);
         let mut byte = [0];
         open.read_exact_at(&mut byte, at)?;
-        byte[0] ^= 1 << dice.random_range(0..8);
+        byte[0] ^= 1 << rng.random_range(0..8);
         open.write_all_at(&byte, at)?;
     }
     open.sync_all()?;
     Ok(format!("{flips} bits of {length} bytes flipped"))
 }
 
-fn cut(file: &Path, dice: &mut ChaCha8Rng) -> Result<String> {
+fn truncate(file: &Path, rng: &mut ChaCha8Rng) -> Result<String> {
     let open = File::options().write(true).open(file)?;
-    let length = written(file)?;
+    let length = used_length(file)?;
     // In half of the cases cut off at most 4 KiB, as a torn write would.
-    let left = match dice.random_bool(0.5) {
-        true => length - dice.random_range(1..=length.min(4096)),
-        false => dice.random_range(0..length),
+    let left = match rng.random_bool(0.5) {
+        true => length - rng.random_range(1..=length.min(4096)),
+        false => rng.random_range(0..length),
     };
     open.set_len(left)?;
     open.sync_all().context("failed to sync the truncated file")?;
@@ -249,12 +249,12 @@ mod tests {
             found,
             [data.path().join("log/000004.log"), data.path().join("log.mark")]
         );
-        let mut dice = ChaCha8Rng::seed_from_u64(3);
-        flip(&found[0], &mut dice).expect("it can be written");
+        let mut rng = ChaCha8Rng::seed_from_u64(3);
+        flip(&found[0], &mut rng).expect("it can be written");
         let flipped = fs::read(&found[0]).expect("it can be read");
         let bits: u32 = flipped.iter().map(|byte| byte.count_zeros()).sum();
         assert!((1..=8).contains(&bits) && flipped.len() == 10_000, "{bits}");
-        cut(&found[1], &mut dice).expect("it can be written");
+        truncate(&found[1], &mut rng).expect("it can be written");
         assert!(fs::metadata(&found[1]).expect("it is there").len() < 10_000);
     }
 }

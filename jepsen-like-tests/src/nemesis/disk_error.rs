@@ -16,7 +16,7 @@ use super::{Begun, Fault, pick};
 use crate::cluster::{Cluster, Syncs};
 
 /// How long to wait for the node to exit. A node with data to sync hits the error at once, but an idle one never does.
-const MET_WITHIN: Duration = Duration::from_secs(2);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct FsyncError;
 
@@ -34,12 +34,12 @@ impl Fault for FsyncError {
         cluster.has_failing_syncs()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
             return Ok(None);
         };
         let id = victim.id;
-        let calls = match dice.random_range(0..4) {
+        let calls = match rng.random_range(0..4) {
             0 => vec![Syncs::Fsync],
             1 => vec![Syncs::Fdatasync, Syncs::Fsync, Syncs::SyncFileRange],
             _ => vec![Syncs::Fdatasync],
@@ -57,16 +57,16 @@ impl Fault for FsyncError {
         Ok(Some(Begun {
             what: format!("{} of {}", names.join(" and "), victim.what),
             nodes: vec![id],
-            lasts: pick::between(dice, 500, 3000),
+            lasts: pick::between(rng, 500, 3000),
             heal: async move {
-                let (mended, process) = (cluster.clone(), cluster.node(id));
+                let (shared, process) = (cluster.clone(), cluster.node(id));
                 cluster.book.mend(async move {
                     if process.process().runs() {
                         // The node has had nothing to sync, but its next sync would fail. Restart it to clear the
                         // fault.
-                        mended.end(&[id]).await?;
+                        shared.end(&[id]).await?;
                     }
-                    until_ready(mended, claim).await
+                    until_ready(shared, claim).await
                 });
                 Ok(())
             }
@@ -91,8 +91,8 @@ impl Fault for DeadDisk {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
             return Ok(None);
         };
         let id = victim.id;
@@ -101,17 +101,17 @@ impl Fault for DeadDisk {
         Ok(Some(Begun {
             what: victim.what,
             nodes: vec![id],
-            lasts: pick::between(dice, 500, 3000),
+            lasts: pick::between(rng, 500, 3000),
             heal: async move {
-                let mended = cluster.clone();
+                let shared = cluster.clone();
                 cluster.book.mend(async move {
-                    let node = mended.node(id);
-                    let ended = node.process().wait_end(MET_WITHIN).await;
+                    let node = shared.node(id);
+                    let ended = node.process().wait_end(EXIT_TIMEOUT).await;
                     if ended.is_err() && node.process().runs() {
-                        mended.end(&[id]).await?;
+                        shared.end(&[id]).await?;
                     }
-                    mended.restore_disks(&[id]).await?;
-                    until_ready(mended, claim).await
+                    shared.restore_disks(&[id]).await?;
+                    until_ready(shared, claim).await
                 });
                 Ok(())
             }

@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 
 /// The free space that is left: half of the product's low-water mark. New writes are refused, but writes in flight
 /// still fit.
-const LEFT: u64 = 128 << 20;
+const FREE_BYTES_LEFT: u64 = 128 << 20;
 
 pub(super) struct DiskFull;
 
@@ -32,24 +32,24 @@ impl Fault for DiskFull {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let Some(only) = cluster.book.only(self.kind()) else {
             return Ok(None);
         };
         let leader = cluster.leader_now().await;
         // Skip claimed nodes, because their file system may be frozen or unmounted.
         let mut free = cluster.book.unclaimed(cluster.ids());
-        free.shuffle(dice);
-        match leader.filter(|leader| free.contains(leader) && dice.random_bool(0.4)) {
+        free.shuffle(rng);
+        match leader.filter(|leader| free.contains(leader) && rng.random_bool(0.4)) {
             Some(leader) => free = vec![leader],
-            None if dice.random_bool(0.5) => free.truncate(cluster.ids().len() / 2 + 1),
+            None if rng.random_bool(0.5) => free.truncate(cluster.ids().len() / 2 + 1),
             None => {}
         }
         let Some(claim) = cluster.book.claim(&free, super::book::Ends::AreDefects) else {
             return Ok(None);
         };
         for id in &free {
-            cluster.fill_disk(*id, LEFT)?;
+            cluster.fill_disk(*id, FREE_BYTES_LEFT)?;
         }
         // Once the disks are full, other faults may kill these nodes or cut their power.
         drop(claim);
@@ -57,13 +57,13 @@ impl Fault for DiskFull {
         Ok(Some(Begun {
             what: pick::told(&free, leader),
             nodes: free,
-            lasts: pick::between(dice, 2000, 5000),
+            lasts: pick::between(rng, 2000, 5000),
             heal: async move {
-                let mended = cluster.clone();
+                let shared = cluster.clone();
                 // Free the space in the background, because deleting blocks while another fault has frozen the file
                 // system.
                 let made = tokio::task::spawn_blocking(move || {
-                    let made = ids.iter().try_for_each(|id| mended.make_room(*id));
+                    let made = ids.iter().try_for_each(|id| shared.make_room(*id));
                     drop(only);
                     made
                 });

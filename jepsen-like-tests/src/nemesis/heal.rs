@@ -14,7 +14,7 @@ use crate::wait::Patience;
 /// this time. A node that another fault has cut off is not waited for any longer.
 const READY_WITHIN: Duration = Duration::from_secs(20);
 /// The time-out for background repairs after the last fault. At worst they replace two nodes and copy all their data.
-const MENDED_WITHIN: Duration = Duration::from_secs(180);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(180);
 /// The time-out for all nodes to become ready after the last fault. It is generous, because nodes replay many entries
 /// after a power cut.
 const ALL_READY_WITHIN: Duration = Duration::from_secs(90);
@@ -23,14 +23,14 @@ const TAIL_BYTES: u64 = 4 << 10;
 
 /// Log texts of documented exits, which are accepted whatever caused them. A leader exits if its disk hangs and no
 /// other node takes over, which can also happen on a busy machine.
-const PROMISED: [&str; 1] = ["the disk hangs, and nobody has taken leadership over"];
+const DOCUMENTED_EXITS: [&str; 1] = ["the disk hangs, and nobody has taken leadership over"];
 
 /// Undoes all faults and waits until all nodes are ready and one is the leader.
 ///
 /// Call this after the last fault has started and each [`super::Begun`] has been healed, so that only background
 /// repairs remain. A failed repair does not stop the others. All such failures are reported at the end.
 pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
-    look_for_ends(cluster);
+    check_for_exits(cluster);
     cluster.mend_network()?;
     if cluster.has_named_peers().is_ok() {
         cluster.set_name_server(NameServer::After(Duration::ZERO))?;
@@ -52,12 +52,12 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
         }
     }
     let mut failures = Vec::new();
-    let mended = tokio::time::timeout(MENDED_WITHIN, mends(&cluster.book, &mut failures)).await;
+    let mended = tokio::time::timeout(REPAIR_TIMEOUT, repairs(&cluster.book, &mut failures)).await;
     if mended.is_err() {
-        failures.push(format!("nodes were not repaired within {MENDED_WITHIN:?}"));
+        failures.push(format!("nodes were not repaired within {REPAIR_TIMEOUT:?}"));
     }
-    look_for_ends(cluster);
-    if let Err(error) = make_whole(cluster).await {
+    check_for_exits(cluster);
+    if let Err(error) = restart_and_replace(cluster).await {
         failures.push(format!("{error:#}"));
     }
     ensure!(failures.is_empty(), "{}", failures.join("; "));
@@ -65,14 +65,14 @@ pub async fn heal_all(cluster: &Arc<Cluster>) -> Result<()> {
 }
 
 /// Waits for all background repairs, and adds their errors to `failures`.
-async fn mends(book: &Book, failures: &mut Vec<String>) {
+async fn repairs(book: &Book, failures: &mut Vec<String>) {
     // A repair may start another one.
     loop {
-        let mut mends = book.take_mends();
-        if mends.is_empty() {
+        let mut repairs = book.take_mends();
+        if repairs.is_empty() {
             return;
         }
-        while let Some(mend) = mends.join_next().await {
+        while let Some(mend) = repairs.join_next().await {
             match mend {
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => failures.push(format!("{error:#}")),
@@ -83,7 +83,7 @@ async fn mends(book: &Book, failures: &mut Vec<String>) {
 }
 
 /// Restarts exited nodes and replaces damaged ones, then waits until all nodes are ready and one is the leader.
-async fn make_whole(cluster: &Arc<Cluster>) -> Result<()> {
+async fn restart_and_replace(cluster: &Arc<Cluster>) -> Result<()> {
     for id in cluster.ids() {
         if cluster.is_isolated().is_ok() {
             cluster.make_room(id)?;
@@ -128,14 +128,14 @@ async fn all_ready(cluster: &Cluster) -> Result<()> {
 /// Returns a description of each unexpected exit (with the end of the node's log), panic, and case of serving damaged
 /// data. Findings accumulate across calls. Call this periodically during a run and once at its end.
 pub fn unexpected_ends(cluster: &Cluster) -> Vec<String> {
-    look_for_ends(cluster);
+    check_for_exits(cluster);
     for (id, node) in cluster.all_known() {
         cluster.book.look_for_panics(id, node.process());
     }
     cluster.book.unexpected()
 }
 
-fn look_for_ends(cluster: &Cluster) {
+fn check_for_exits(cluster: &Cluster) {
     cluster.ids().into_iter().for_each(|id| look_for_end(cluster, id));
 }
 
@@ -146,7 +146,7 @@ pub(super) fn look_for_end(cluster: &Cluster, id: u64) {
     cluster.book.ended(id, || {
         let log = node.process().log_tail(TAIL_BYTES);
         // Check again, because a fault may have restarted the node since the first check.
-        let gone = node.process().ended().is_some() && !PROMISED.iter().any(|said| log.contains(said));
+        let gone = node.process().ended().is_some() && !DOCUMENTED_EXITS.iter().any(|said| log.contains(said));
         gone.then(|| format!("node {id} exited unexpectedly ({status}); its log ends: {log}"))
     });
 }
@@ -177,7 +177,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_mend_that_fails_does_not_end_the_others() {
+    async fn a_failed_repair_does_not_stop_the_others() {
         let book = Book::default();
         let (finished, mut seen) = tokio::sync::mpsc::unbounded_channel();
         let (failed, has_failed) = tokio::sync::oneshot::channel();
@@ -188,14 +188,14 @@ mod tests {
         let following = book.clone();
         let other = async move {
             has_failed.await?;
-            // `mends` picks this task up in its next round, after it has recorded the first failure.
+            // `repairs` picks this task up in its next round, after it has recorded the first failure.
             following.mend(async move { Ok(finished.send("done")?) });
             Ok(())
         };
         book.mend(failing);
         book.mend(other);
         let mut failures = Vec::new();
-        mends(&book, &mut failures).await;
+        repairs(&book, &mut failures).await;
         assert_eq!(failures, ["no node can be had"]);
         assert_eq!(seen.recv().await, Some("done"));
     }

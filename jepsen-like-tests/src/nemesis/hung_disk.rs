@@ -28,8 +28,8 @@ impl Fault for HungDisk {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
             return Ok(None);
         };
         let id = victim.id;
@@ -38,7 +38,7 @@ impl Fault for HungDisk {
         Ok(Some(Begun {
             what: victim.what,
             nodes: vec![id],
-            lasts: pick::between(dice, 1000, 5000),
+            lasts: pick::between(rng, 1000, 5000),
             heal: async move {
                 cluster.thaw_disk(id)?;
                 cluster.book.mend(until_ready(cluster.clone(), claim));

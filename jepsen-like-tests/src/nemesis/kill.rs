@@ -24,8 +24,8 @@ impl Fault for Kill {
         "kill -9 of the leader, a follower, any node or a minority"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victims, claim)) = pick::claim_some(cluster, dice, Ends::AreMeant).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victims, claim)) = pick::claim_some(cluster, rng, Ends::AreMeant).await else {
             return Ok(None);
         };
         cluster.end(&victims.ids).await?;
@@ -33,7 +33,7 @@ impl Fault for Kill {
             cluster,
             victims.what,
             claim,
-            pick::between(dice, 100, 3000),
+            pick::between(rng, 100, 3000),
         )))
     }
 }
@@ -50,14 +50,14 @@ impl Fault for KillAll {
         "kill -9 of all nodes at the same moment"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let ids = cluster.ids();
         let Some(claim) = cluster.book.claim(&ids, Ends::AreMeant) else {
             return Ok(None);
         };
         cluster.end(&ids).await?;
         let all = "all nodes".to_owned();
-        Ok(Some(ended(cluster, all, claim, pick::between(dice, 100, 1000))))
+        Ok(Some(ended(cluster, all, claim, pick::between(rng, 100, 1000))))
     }
 }
 

@@ -13,7 +13,7 @@ use super::{Begun, Fault, pick};
 use crate::cluster::{Cluster, Weather};
 
 /// The registry key that the delay and corruption faults share, so that only one of them is active at a time.
-const WEATHER: &str = "weather";
+const LINK_QUALITY: &str = "weather";
 
 /// Adds a random delay to each chunk of each connection. Data on different connections is thus reordered, and chunks of
 /// at most 64 KiB limit the bandwidth.
@@ -33,13 +33,13 @@ impl Fault for SlowNetwork {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let most = dice.random_range(10..=200);
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let most = rng.random_range(10..=200);
         let weather = Weather {
             delay: Duration::from_millis(most / 4)..Duration::from_millis(most),
             ..Weather::default()
         };
-        bad_weather(cluster, dice, &weather, &format!("up to {most} ms late")).await
+        degrade_links(cluster, rng, &weather, &format!("up to {most} ms late")).await
     }
 }
 
@@ -60,26 +60,26 @@ impl Fault for CorruptBytes {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let pieces = dice.random_range(5..=200);
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let pieces = rng.random_range(5..=200);
         let weather = Weather {
             corrupt: 1.0 / f64::from(pieces),
             ..Weather::default()
         };
-        bad_weather(cluster, dice, &weather, &format!("one chunk in {pieces}")).await
+        degrade_links(cluster, rng, &weather, &format!("one chunk in {pieces}")).await
     }
 }
 
-async fn bad_weather(
+async fn degrade_links(
     cluster: &Arc<Cluster>,
-    dice: &mut ChaCha8Rng,
+    rng: &mut ChaCha8Rng,
     weather: &Weather,
     how: &str,
 ) -> Result<Option<Begun>> {
-    let Some(only) = cluster.book.only(WEATHER) else {
+    let Some(only) = cluster.book.only(LINK_QUALITY) else {
         return Ok(None);
     };
-    let victims = pick::all_or_some(cluster, dice, "all nodes").await;
+    let victims = pick::all_or_some(cluster, rng, "all nodes").await;
     for (from, to) in links_of(cluster, &victims.ids) {
         cluster.network().set_weather(from, to, weather.clone());
     }
@@ -87,7 +87,7 @@ async fn bad_weather(
     Ok(Some(Begun {
         what: format!("the links of {}: {how}", victims.what),
         nodes: victims.ids,
-        lasts: pick::between(dice, 1000, 5000),
+        lasts: pick::between(rng, 1000, 5000),
         heal: async move {
             cluster.network().clear_up();
             drop(only);
@@ -121,8 +121,8 @@ impl Fault for ResetConnections {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let victims = pick::all_or_some(cluster, dice, "all nodes").await;
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let victims = pick::all_or_some(cluster, rng, "all nodes").await;
         for (from, to) in links_of(cluster, &victims.ids) {
             cluster.network().reset(from, to);
         }

@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 pub(super) struct Membership;
 
 #[derive(Debug, Clone, Copy)]
-enum How {
+enum Procedure {
     /// Add a new node first, then remove the old one.
     AddThenRemove,
     RemoveThenAdd,
@@ -42,28 +42,28 @@ impl Fault for Membership {
         }
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let Some(change) = cluster.book.try_change() else {
             return Ok(None);
         };
         // The node exits on its own once it has been removed.
-        let Some((victim, claim)) = pick::claim_one(cluster, dice, Ends::AreMeant).await else {
+        let Some((victim, claim)) = pick::claim_one(cluster, rng, Ends::AreMeant).await else {
             return Ok(None);
         };
         let old = victim.id;
-        let how = *[How::AddThenRemove, How::RemoveThenAdd, How::Replace]
-            .choose(dice)
-            .unwrap_or(&How::Replace);
-        let dead = matches!(how, How::Replace) && dice.random_bool(0.5);
+        let how = *[Procedure::AddThenRemove, Procedure::RemoveThenAdd, Procedure::Replace]
+            .choose(rng)
+            .unwrap_or(&Procedure::Replace);
+        let dead = matches!(how, Procedure::Replace) && rng.random_bool(0.5);
         if dead {
             cluster.end(&[old]).await?;
         }
         let changed = cluster.clone();
         cluster.book.mend(async move {
             let steps: &[Wish] = match how {
-                How::AddThenRemove => &[Wish::add(), Wish::remove(old)],
-                How::RemoveThenAdd => &[Wish::remove(old), Wish::add()],
-                How::Replace => &[Wish::replace(old)],
+                Procedure::AddThenRemove => &[Wish::add(), Wish::remove(old)],
+                Procedure::RemoveThenAdd => &[Wish::remove(old), Wish::add()],
+                Procedure::Replace => &[Wish::replace(old)],
             };
             // Hold the lock across all steps, because between them the cluster has the wrong size.
             for wish in steps {
@@ -74,14 +74,14 @@ impl Fault for Membership {
         });
         Ok(Some(Begun {
             what: match how {
-                How::AddThenRemove => format!("add a node, then remove {}", victim.what),
-                How::RemoveThenAdd => format!("remove {}, then add a node", victim.what),
-                How::Replace if dead => format!("replace {} (killed first)", victim.what),
-                How::Replace => format!("replace {} (still running)", victim.what),
+                Procedure::AddThenRemove => format!("add a node, then remove {}", victim.what),
+                Procedure::RemoveThenAdd => format!("remove {}, then add a node", victim.what),
+                Procedure::Replace if dead => format!("replace {} (killed first)", victim.what),
+                Procedure::Replace => format!("replace {} (still running)", victim.what),
             },
             nodes: vec![old],
             // The change continues in the background, and no other change starts until it is done.
-            lasts: pick::between(dice, 1000, 3000),
+            lasts: pick::between(rng, 1000, 3000),
             heal: async { Ok(()) }.boxed(),
         }))
     }

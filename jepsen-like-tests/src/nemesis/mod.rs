@@ -74,9 +74,9 @@ pub trait Fault: Send + Sync {
         Ok(())
     }
 
-    /// Injects the fault, using `dice` for all random choices. Returns `None` if other active faults rule it out at the
+    /// Injects the fault, using `rng` for all random choices. Returns `None` if other active faults rule it out at the
     /// moment: a majority must remain able to recover, and acknowledged data must stay on a majority of disks.
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>>;
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>>;
 }
 
 /// Returns all kinds of faults, roughly starting with those that need the least from the machine.

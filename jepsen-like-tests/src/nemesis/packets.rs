@@ -27,9 +27,9 @@ impl Fault for PacketLoss {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let victims = pick::all_or_some(cluster, dice, "all nodes").await;
-        let percent = dice.random_range(5..=40);
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let victims = pick::all_or_some(cluster, rng, "all nodes").await;
+        let percent = rng.random_range(5..=40);
         let share = f64::from(percent) / 100.0;
         for id in &victims.ids {
             cluster.lose_packets(*id, share)?;
@@ -38,7 +38,7 @@ impl Fault for PacketLoss {
         Ok(Some(Begun {
             what: format!("{percent} % of the packets to {}", victims.what),
             nodes: victims.ids,
-            lasts: pick::between(dice, 1000, 5000),
+            lasts: pick::between(rng, 1000, 5000),
             heal: async move { ids.iter().try_for_each(|id| cluster.keep_packets(*id, share)) }.boxed(),
         }))
     }
@@ -60,7 +60,7 @@ impl Fault for LeaderFromClients {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let Some(leader) = cluster.leader_now().await else {
             return Ok(None);
         };
@@ -69,7 +69,7 @@ impl Fault for LeaderFromClients {
         Ok(Some(Begun {
             what: format!("node {leader}, which leads"),
             nodes: vec![leader],
-            lasts: pick::between(dice, 1000, 4000),
+            lasts: pick::between(rng, 1000, 4000),
             heal: async move { cluster.mend_clients(leader) }.boxed(),
         }))
     }

@@ -60,11 +60,11 @@ impl Fault for Partition {
         cluster.has_breakable_links()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let leader = cluster.leader_now().await;
         let mut ids = cluster.ids();
-        ids.shuffle(dice);
-        let Some(cuts) = cuts(self.0, &ids, leader, dice) else {
+        ids.shuffle(rng);
+        let Some(cuts) = cuts(self.0, &ids, leader, rng) else {
             return Ok(None);
         };
         for (from, to) in &cuts {
@@ -75,14 +75,14 @@ impl Fault for Partition {
         Ok(Some(Begun {
             what: told(self.0, &ids, leader, &cuts),
             nodes: nodes.into_iter().collect(),
-            lasts: pick::between(dice, 1000, 5000),
+            lasts: pick::between(rng, 1000, 5000),
             heal: async move { cuts.iter().try_for_each(|(from, to)| cluster.mend_link(*from, *to)) }.boxed(),
         }))
     }
 }
 
 /// Returns the directed links `(from, to)` to cut, or `None` if there are none. `ids` must already be shuffled.
-fn cuts(shape: Shape, ids: &[u64], leader: Option<u64>, dice: &mut ChaCha8Rng) -> Option<Vec<(u64, u64)>> {
+fn cuts(shape: Shape, ids: &[u64], leader: Option<u64>, rng: &mut ChaCha8Rng) -> Option<Vec<(u64, u64)>> {
     let both = |a: &[u64], b: &[u64]| -> Vec<(u64, u64)> {
         a.iter()
             .flat_map(|a| b.iter().flat_map(|b| [(*a, *b), (*b, *a)]))
@@ -107,13 +107,13 @@ fn cuts(shape: Shape, ids: &[u64], leader: Option<u64>, dice: &mut ChaCha8Rng) -
         }
         Shape::OneWay => {
             // Pick the leader in 30 % of the cases, and otherwise between one node and a minority.
-            let deaf = match leader.filter(|_| dice.random_bool(0.3)) {
+            let affected = match leader.filter(|_| rng.random_bool(0.3)) {
                 Some(leader) => vec![leader],
-                None => ids[..dice.random_range(1..=minority)].to_vec(),
+                None => ids[..rng.random_range(1..=minority)].to_vec(),
             };
-            let others: Vec<u64> = ids.iter().copied().filter(|id| !deaf.contains(id)).collect();
-            let out = dice.random_bool(0.5);
-            let pairs = deaf.iter().flat_map(|a| others.iter().map(move |b| (*a, *b)));
+            let others: Vec<u64> = ids.iter().copied().filter(|id| !affected.contains(id)).collect();
+            let out = rng.random_bool(0.5);
+            let pairs = affected.iter().flat_map(|a| others.iter().map(move |b| (*a, *b)));
             pairs.map(|(a, b)| if out { (a, b) } else { (b, a) }).collect()
         }
         Shape::Leader => {
@@ -152,12 +152,12 @@ mod tests {
     use super::*;
 
     fn of(shape: Shape, ids: &[u64]) -> Vec<(u64, u64)> {
-        let mut dice = ChaCha8Rng::seed_from_u64(1);
-        cuts(shape, ids, Some(3), &mut dice).expect("there are enough nodes")
+        let mut rng = ChaCha8Rng::seed_from_u64(1);
+        cuts(shape, ids, Some(3), &mut rng).expect("there are enough nodes")
     }
 
     #[test]
-    fn in_a_ring_everybody_hears_two() {
+    fn in_a_ring_each_node_reaches_two() {
         let cuts = of(Shape::Ring, &[1, 2, 3, 4, 5]);
         for id in 1..=5 {
             assert_eq!(cuts.iter().filter(|(_, to)| *to == id).count(), 2, "{cuts:?}");
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn over_a_bridge_only_one_hears_everybody() {
+    fn only_the_bridge_node_reaches_all_others() {
         let cuts = of(Shape::Bridge, &[1, 2, 3, 4, 5]);
         for id in 2..=5 {
             assert_eq!(cuts.iter().filter(|(_, to)| *to == id).count(), 2, "{cuts:?}");

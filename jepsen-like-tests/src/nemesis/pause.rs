@@ -25,8 +25,8 @@ impl Fault for Pause {
         "SIGSTOP for longer than an election takes, and often longer than a lock ttl of 2 s"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victims, claim)) = pick::claim_some(cluster, dice, Ends::AreDefects).await else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victims, claim)) = pick::claim_some(cluster, rng, Ends::AreDefects).await else {
             return Ok(None);
         };
         for (at, id) in victims.ids.iter().enumerate() {
@@ -41,9 +41,9 @@ impl Fault for Pause {
         Ok(Some(Begun {
             what: victims.what,
             nodes: victims.ids,
-            lasts: match dice.random_bool(0.4) {
-                true => pick::between(dice, 2500, 4500),
-                false => pick::between(dice, 700, 2000),
+            lasts: match rng.random_bool(0.4) {
+                true => pick::between(rng, 2500, 4500),
+                false => pick::between(rng, 700, 2000),
             },
             heal: async move {
                 let running = claim.ids().iter().filter(|id| cluster.node(**id).process().runs());

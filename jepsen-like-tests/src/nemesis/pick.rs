@@ -11,7 +11,7 @@ use super::book::{Claim, Ends};
 use crate::cluster::Cluster;
 
 /// The probability of breaking another node when the largest possible minority is already broken.
-const BEYOND_A_MINORITY: f64 = 0.25;
+const BEYOND_MINORITY_PROBABILITY: f64 = 0.25;
 
 /// The node that a fault affects, with a description for reports.
 #[derive(Debug, Clone)]
@@ -29,20 +29,20 @@ pub(super) struct Victims {
 
 /// Picks the leader, a follower, any one node, or a minority from `free`. Returns `None` if `free` has no node of the
 /// chosen kind.
-pub(super) async fn some(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng) -> Option<Victims> {
+pub(super) async fn some(cluster: &Cluster, free: &[u64], rng: &mut ChaCha8Rng) -> Option<Victims> {
     let leader = cluster.leader_now().await;
-    let pick = dice.random_range(0..4);
+    let pick = rng.random_range(0..4);
     let minority = (cluster.ids().len().saturating_sub(1)) / 2;
     let ids: Vec<u64> = match pick {
         0 => leader.into_iter().filter(|id| free.contains(id)).collect(),
         1 => {
             let followers: Vec<u64> = free.iter().copied().filter(|id| Some(*id) != leader).collect();
-            followers.choose(dice).copied().into_iter().collect()
+            followers.choose(rng).copied().into_iter().collect()
         }
-        2 => free.choose(dice).copied().into_iter().collect(),
+        2 => free.choose(rng).copied().into_iter().collect(),
         _ => {
             let mut free = free.to_vec();
-            free.shuffle(dice);
+            free.shuffle(rng);
             free.truncate(minority);
             free
         }
@@ -54,12 +54,12 @@ pub(super) async fn some(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng)
 }
 
 /// Picks one node from `free`.
-pub(super) async fn one(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng) -> Option<Victim> {
+pub(super) async fn one(cluster: &Cluster, free: &[u64], rng: &mut ChaCha8Rng) -> Option<Victim> {
     let leader = cluster.leader_now().await;
     // Pick the leader at least half of the time, because more depends on it.
-    let id = match leader.filter(|id| free.contains(id) && dice.random_bool(0.5)) {
+    let id = match leader.filter(|id| free.contains(id) && rng.random_bool(0.5)) {
         Some(leader) => leader,
-        None => *free.choose(dice)?,
+        None => *free.choose(rng)?,
     };
     Some(Victim {
         what: told(&[id], leader),
@@ -68,25 +68,25 @@ pub(super) async fn one(cluster: &Cluster, free: &[u64], dice: &mut ChaCha8Rng) 
 }
 
 /// Picks unclaimed nodes as [`some`] does, and claims them.
-pub(super) async fn claim_some(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, ends: Ends) -> Option<(Victims, Claim)> {
-    let victims = some(cluster, &free(cluster, dice), dice).await?;
+pub(super) async fn claim_some(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ends: Ends) -> Option<(Victims, Claim)> {
+    let victims = some(cluster, &free(cluster, rng), rng).await?;
     let claim = cluster.book.claim(&victims.ids, ends)?;
     Some((victims, claim))
 }
 
 /// Like [`claim_some`], but picks a single node.
-pub(super) async fn claim_one(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, ends: Ends) -> Option<(Victim, Claim)> {
-    let victim = one(cluster, &free(cluster, dice), dice).await?;
+pub(super) async fn claim_one(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ends: Ends) -> Option<(Victim, Claim)> {
+    let victim = one(cluster, &free(cluster, rng), rng).await?;
     let claim = cluster.book.claim(&[victim.id], ends)?;
     Some((victim, claim))
 }
 
 /// Picks either all nodes, described by `all`, or some nodes as [`some`] does.
-pub(super) async fn all_or_some(cluster: &Cluster, dice: &mut ChaCha8Rng, all: &str) -> Victims {
+pub(super) async fn all_or_some(cluster: &Cluster, rng: &mut ChaCha8Rng, all: &str) -> Victims {
     let ids = cluster.ids();
-    let some = match dice.random_bool(0.5) {
+    let some = match rng.random_bool(0.5) {
         true => None,
-        false => some(cluster, &ids, dice).await,
+        false => some(cluster, &ids, rng).await,
     };
     some.unwrap_or(Victims {
         what: all.to_owned(),
@@ -107,18 +107,18 @@ pub(super) fn told(ids: &[u64], leader: Option<u64>) -> String {
 }
 
 /// Returns a random duration between the two bounds, inclusive.
-pub(super) fn between(dice: &mut ChaCha8Rng, least_ms: u64, most_ms: u64) -> Duration {
-    Duration::from_millis(dice.random_range(least_ms..=most_ms))
+pub(super) fn between(rng: &mut ChaCha8Rng, least_ms: u64, most_ms: u64) -> Duration {
+    Duration::from_millis(rng.random_range(least_ms..=most_ms))
 }
 
 /// Returns the running, unclaimed nodes. Usually returns none if the largest possible minority is already claimed,
 /// because a cluster that rarely has a majority does too little work to reveal bugs.
-pub(super) fn free(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Vec<u64> {
+pub(super) fn free(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Vec<u64> {
     let all = cluster.ids();
     let minority = (all.len().saturating_sub(1)) / 2;
     let mut free = cluster.book.unclaimed(all.clone());
     let broken = all.len() - free.len();
-    if broken >= minority && !dice.random_bool(BEYOND_A_MINORITY) {
+    if broken >= minority && !rng.random_bool(BEYOND_MINORITY_PROBABILITY) {
         return Vec::new();
     }
     free.retain(|id| cluster.find(*id).is_some_and(|node| node.process().runs()));

@@ -27,9 +27,9 @@ impl Fault for Power {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        match pick::one(cluster, &pick::free(cluster, dice), dice).await {
-            Some(victim) => cut(cluster, dice, vec![victim.id], victim.what).await,
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        match pick::one(cluster, &pick::free(cluster, rng), rng).await {
+            Some(victim) => cut(cluster, rng, vec![victim.id], victim.what).await,
             None => Ok(None),
         }
     }
@@ -51,15 +51,15 @@ impl Fault for PowerAll {
         cluster.is_isolated()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        cut(cluster, dice, cluster.ids(), "all nodes".to_owned()).await
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        cut(cluster, rng, cluster.ids(), "all nodes".to_owned()).await
     }
 }
 
-async fn cut(cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng, ids: Vec<u64>, what: String) -> Result<Option<Begun>> {
+async fn cut(cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng, ids: Vec<u64>, what: String) -> Result<Option<Begun>> {
     let Some(claim) = cluster.book.claim(&ids, Ends::AreMeant) else {
         return Ok(None);
     };
     cluster.cut_power(&ids).await?;
-    Ok(Some(ended(cluster, what, claim, pick::between(dice, 100, 2000))))
+    Ok(Some(ended(cluster, what, claim, pick::between(rng, 100, 2000))))
 }

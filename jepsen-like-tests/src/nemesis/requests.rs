@@ -16,7 +16,7 @@ use crate::cluster::Cluster;
 use crate::http::Call;
 
 /// The time-out of each request.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Snapshot;
 
@@ -30,14 +30,14 @@ impl Fault for Snapshot {
         "some nodes take a snapshot and purge their logs"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let mut ids = cluster.ids();
-        ids.shuffle(dice);
-        ids.truncate(dice.random_range(1..=ids.len()));
+        ids.shuffle(rng);
+        ids.truncate(rng.random_range(1..=ids.len()));
         let mut taken = Vec::new();
         for id in ids {
             let call = Call::post("/v1/cluster/snapshot", &json!({}));
-            let answer = cluster.try_send(id, call, ANSWERED_WITHIN).await;
+            let answer = cluster.try_send(id, call, REQUEST_TIMEOUT).await;
             if answer.is_some_and(|answer| answer.status == 202) {
                 taken.push(id);
             }
@@ -58,17 +58,17 @@ impl Fault for Transfer {
         "leadership is handed over, to any other node"
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let ids = cluster.ids();
         let Some(leader) = cluster.leader_now().await else {
             return Ok(None);
         };
         let others = cluster.others(leader);
-        let (Some(to), Some(via)) = (others.choose(dice), ids.choose(dice)) else {
+        let (Some(to), Some(via)) = (others.choose(rng), ids.choose(rng)) else {
             return Ok(None);
         };
         let call = Call::post("/v1/cluster/transfer", &json!({ "to": to }));
-        let Some(answer) = cluster.try_send(*via, call, ANSWERED_WITHIN).await else {
+        let Some(answer) = cluster.try_send(*via, call, REQUEST_TIMEOUT).await else {
             return Ok(None);
         };
         // The request was refused, so leadership was not transferred.

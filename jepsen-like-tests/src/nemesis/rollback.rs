@@ -23,11 +23,11 @@ use crate::wait::Patience;
 
 /// The time-out for the other nodes to store the node's progress. If other faults prevent that, the copy is not
 /// restored.
-const KNOWN_WITHIN: Duration = Duration::from_secs(30);
+const PROGRESS_STORED_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait for the node to be refused and exit. It is then replaced anyway, because a node that other faults
 /// have cut off cannot learn that it is refused.
 const REFUSED_WITHIN: Duration = Duration::from_secs(10);
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) struct Rollback;
 
@@ -45,8 +45,8 @@ impl Fault for Rollback {
         replaceable(cluster)
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
-        let Some((victim, claim)) = stop_victim(cluster, dice).await? else {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+        let Some((victim, claim)) = stop_victim(cluster, rng).await? else {
             return Ok(None);
         };
         let id = victim.id;
@@ -56,7 +56,7 @@ impl Fault for Rollback {
         Ok(Some(Begun {
             what: victim.what,
             nodes: vec![id],
-            lasts: pick::between(dice, 500, 2000),
+            lasts: pick::between(rng, 500, 2000),
             heal: async move {
                 cluster.book.mend(put_back(cluster.clone(), claim, copy));
                 Ok(())
@@ -68,7 +68,7 @@ impl Fault for Rollback {
 
 async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<()> {
     let id = claim.ids()[0];
-    if all_know_more(&cluster, id).await.is_err() {
+    if wait_until_peers_store_progress(&cluster, id).await.is_err() {
         std::fs::remove_dir_all(copy)?;
         cluster.book.replaced(id);
         return until_ready(cluster, claim).await;
@@ -80,8 +80,8 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
     let patience = Patience::new("the node is refused", REFUSED_WITHIN);
     while cluster.node(id).process().runs() && patience.again("it runs").await.is_ok() {
         if cluster.is_ready(id).await.is_ok() {
-            let told = format!("node {id} is ready on an older copy of its directory");
-            cluster.book.serves_damage(told);
+            let finding = format!("node {id} is ready on an older copy of its directory");
+            cluster.book.serves_damage(finding);
             break;
         }
     }
@@ -89,8 +89,8 @@ async fn put_back(cluster: Arc<Cluster>, claim: Claim, copy: PathBuf) -> Result<
 }
 
 /// Makes the node apply an entry that is newer than its copy, and waits until all other nodes have stored that it did.
-async fn all_know_more(cluster: &Cluster, id: u64) -> Result<()> {
-    let patience = Patience::new("all other nodes store the node's progress", KNOWN_WITHIN);
+async fn wait_until_peers_store_progress(cluster: &Cluster, id: u64) -> Result<()> {
+    let patience = Patience::new("all other nodes store the node's progress", PROGRESS_STORED_TIMEOUT);
     let applied = loop {
         match apply_new_entry(cluster, id).await {
             Ok(index) => break Some(index),
@@ -108,7 +108,7 @@ async fn all_know_more(cluster: &Cluster, id: u64) -> Result<()> {
 /// index if the node has applied it.
 async fn apply_new_entry(cluster: &Cluster, id: u64) -> Result<u64> {
     let compared = cluster
-        .try_send(id, Call::get("/v1/cluster/verify"), ANSWERED_WITHIN)
+        .try_send(id, Call::get("/v1/cluster/verify"), REQUEST_TIMEOUT)
         .await;
     let compared = compared.context("no answer")?.expect_status(200)?.json()?;
     let hash = node_of(&compared, id).and_then(|node| node.get("hash"));

@@ -27,20 +27,20 @@ impl Fault for SlowNames {
         cluster.has_named_peers()
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let Some(only) = cluster.book.only(self.kind()) else {
             return Ok(None);
         };
-        let server = match dice.random_bool(0.5) {
+        let server = match rng.random_bool(0.5) {
             true => NameServer::Down,
-            false => NameServer::After(pick::between(dice, 1000, 5000)),
+            false => NameServer::After(pick::between(rng, 1000, 5000)),
         };
         cluster.set_name_server(server)?;
         let cluster = cluster.clone();
         Ok(Some(Begun {
             what: format!("{server:?}"),
             nodes: Vec::new(),
-            lasts: pick::between(dice, 2000, 8000),
+            lasts: pick::between(rng, 2000, 8000),
             heal: async move {
                 let healed = cluster.set_name_server(NameServer::After(Default::default()));
                 drop(only);

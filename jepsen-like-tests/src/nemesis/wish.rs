@@ -15,11 +15,11 @@ use crate::cluster::{Cluster, Newcomer, is_under_way, node_of};
 use crate::http::Call;
 
 /// The time-out for the whole change. It is long enough to outlast many faults of a few seconds each.
-const FULFILLED_WITHIN: Duration = Duration::from_secs(150);
-const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(200);
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(150);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long to wait for a removed node to exit before killing it. Killing it does not affect the other nodes.
-const LEFT_WITHIN: Duration = Duration::from_secs(5);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A desired membership change: add a node, remove a node, or both.
 #[derive(Debug, Clone, Copy)]
@@ -58,30 +58,30 @@ impl Wish {
             true => Some(newcomer(cluster).await?),
             false => None,
         };
-        let end = Instant::now() + FULFILLED_WITHIN;
+        let end = Instant::now() + CHANGE_TIMEOUT;
         let mut seen = "no node was asked yet".to_owned();
-        let mut turn = 0;
+        let mut attempt = 0;
         loop {
             match self
-                .step(cluster, new.as_ref().map(|(new, _)| new), turn, &mut seen)
+                .step(cluster, new.as_ref().map(|(new, _)| new), attempt, &mut seen)
                 .await?
             {
                 Step::Done => break,
                 Step::Again => {}
                 Step::Stranded => {
                     if let Some((stranded, _)) = new.replace(newcomer(cluster).await?) {
-                        leave(cluster, stranded.id()).await;
+                        clean_up_removed(cluster, stranded.id()).await;
                     }
                 }
             }
-            turn += 1;
+            attempt += 1;
             if Instant::now() > end {
-                bail!("{self:?} with {new:?} did not finish within {FULFILLED_WITHIN:?}; last result: {seen}");
+                bail!("{self:?} with {new:?} did not finish within {CHANGE_TIMEOUT:?}; last result: {seen}");
             }
-            tokio::time::sleep(LOOK_AGAIN_AFTER).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         if let Some(old) = self.without {
-            leave(cluster, old).await;
+            clean_up_removed(cluster, old).await;
         }
         Ok(new.map(|(newcomer, _)| newcomer.id()))
     }
@@ -92,30 +92,30 @@ impl Wish {
         self,
         cluster: &Arc<Cluster>,
         new: Option<&Newcomer>,
-        turn: usize,
+        attempt: usize,
         seen: &mut String,
     ) -> Result<Step> {
         let others = members_to_ask(cluster, new, self.without);
-        let told = ask_all(cluster, &others).await;
-        let so = |members: &Value| self.is_so(members, new);
+        let views = ask_all(cluster, &others).await;
+        let complete = |members: &Value| self.is_complete(members, new);
         // Require a majority, because a single node may show a change that will never be committed.
-        if is_majority(told.iter().filter(|(_, members)| so(members)).count(), &others) {
+        if is_majority(views.iter().filter(|(_, members)| complete(members)).count(), &others) {
             let read = Call::get("/v1/rooms?limit=1");
-            let committed = cluster.try_send(told[turn % told.len()].0, read, ANSWERED_WITHIN).await;
-            let told_again = ask_all(cluster, &others).await;
-            let still = is_majority(told_again.iter().filter(|(_, members)| so(members)).count(), &others);
+            let committed = cluster.try_send(views[attempt % views.len()].0, read, REQUEST_TIMEOUT).await;
+            let views_again = ask_all(cluster, &others).await;
+            let still = is_majority(views_again.iter().filter(|(_, members)| complete(members)).count(), &others);
             return Ok(match still && committed.is_some_and(|answer| answer.status == 200) {
                 true => Step::Done,
                 false => Step::Again,
             });
         }
         // Rotate through the nodes, because some may be out of date or cut off.
-        let Some((via, members)) = told.get(turn % told.len().max(1)) else {
+        let Some((via, members)) = views.get(attempt % views.len().max(1)) else {
             *seen = format!("none of the nodes {others:?} answers");
             return Ok(Step::Again);
         };
         let via = *via;
-        let entered = new.is_none_or(|new| votes(members, new.id()));
+        let entered = new.is_none_or(|new| is_voter(members, new.id()));
         let busy = members["changes"].as_array().is_some_and(|changes| {
             let mut steps = changes.iter().filter_map(|change| change["step"].as_str());
             steps.any(|step| !matches!(step, "done" | "failed"))
@@ -144,7 +144,7 @@ impl Wish {
             (_, Some(old)) => Call::new(Method::DELETE, format!("/v1/cluster/nodes/{old}")),
             (_, None) => return Ok(Step::Again),
         };
-        *seen = match cluster.try_send(via, call, ANSWERED_WITHIN).await {
+        *seen = match cluster.try_send(via, call, REQUEST_TIMEOUT).await {
             Some(answer) => format!("node {via} answers {answer}"),
             None => format!("node {via} does not answer the request for a change"),
         };
@@ -152,8 +152,8 @@ impl Wish {
     }
 
     /// Returns whether this `/v1/cluster` response shows the change as complete.
-    fn is_so(self, members: &Value, new: Option<&Newcomer>) -> bool {
-        let entered = new.is_none_or(|new| votes(members, new.id()));
+    fn is_complete(self, members: &Value, new: Option<&Newcomer>) -> bool {
+        let entered = new.is_none_or(|new| is_voter(members, new.id()));
         let left = self.without.is_none_or(|old| node_of(members, old).is_none());
         entered && left
     }
@@ -190,14 +190,14 @@ fn is_stranded(members: &Value, new: u64) -> bool {
 async fn ask_all(cluster: &Cluster, ids: &[u64]) -> Vec<(u64, Value)> {
     let asked: Vec<_> = ids
         .iter()
-        .map(|id| cluster.try_send(*id, Call::get("/v1/cluster"), ANSWERED_WITHIN))
+        .map(|id| cluster.try_send(*id, Call::get("/v1/cluster"), REQUEST_TIMEOUT))
         .collect();
     let answers = join_all(asked).await;
-    let told = ids.iter().zip(answers).filter_map(|(id, answer)| {
+    let views = ids.iter().zip(answers).filter_map(|(id, answer)| {
         let answer = answer.filter(|answer| answer.status == 200)?;
         Some((*id, answer.json().ok()?))
     });
-    told.collect()
+    views.collect()
 }
 
 fn is_majority(count: usize, ids: &[u64]) -> bool {
@@ -211,16 +211,16 @@ fn members_to_ask(cluster: &Cluster, new: Option<&Newcomer>, old: Option<u64>) -
     ids
 }
 
-fn votes(members: &Value, id: u64) -> bool {
+fn is_voter(members: &Value, id: u64) -> bool {
     node_of(members, id).is_some_and(|node| node["role"] == "voter") && !is_under_way(members, id)
 }
 
 /// Cleans up a removed node: waits for it to exit, kills it if it does not, and discards its disk.
-async fn leave(cluster: &Cluster, old: u64) {
+async fn clean_up_removed(cluster: &Cluster, old: u64) {
     let node = cluster.node(old);
     if node.process().runs() {
         // Ignore the result, because a damaged node may be in any state.
-        let _ = node.process().wait_end(LEFT_WITHIN).await;
+        let _ = node.process().wait_end(EXIT_TIMEOUT).await;
     }
     if node.process().runs() {
         let _ = cluster.end(&[old]).await;

@@ -17,7 +17,7 @@ use crate::wait::eventually;
 use crate::workloads::Stage;
 
 /// The time-out for injecting or healing a fault. Exceeding it is reported as an error.
-const MAKING_MAX: Duration = Duration::from_secs(60);
+const FAULT_TIMEOUT: Duration = Duration::from_secs(60);
 /// The minimum length of the fault-free period before the first fault and after each round.
 const QUIET_TIME: Duration = Duration::from_secs(2);
 /// The number of writes that must be acknowledged within `QUIET_WITHIN` in each fault-free period. That time-out easily
@@ -25,7 +25,7 @@ const QUIET_TIME: Duration = Duration::from_secs(2);
 const QUIET_WRITES: u64 = 20;
 const QUIET_WITHIN: Duration = Duration::from_secs(60);
 /// The delay before trying again when no fault can be injected, usually because an earlier one is still healing.
-const AGAIN_AFTER: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 
 /// The input of `break_things`: which faults to inject, and until when.
 pub struct Order {
@@ -78,7 +78,7 @@ pub async fn break_things(order: Order) -> Broken {
     while !breaker.is_over() {
         match breaker.order.faults.is_empty() {
             true => breaker.wait_until(breaker.order.until).await,
-            false => breaker.turn().await,
+            false => breaker.step().await,
         }
     }
     breaker.heal_now.send_replace(true);
@@ -95,7 +95,7 @@ impl Breaker {
         Instant::now() >= self.order.until || *self.order.stop.borrow() || !self.broken.standstills.is_empty()
     }
 
-    async fn turn(&mut self) {
+    async fn step(&mut self) {
         if self.order.plan.round_is_over() {
             self.all_healed().await;
             self.order.plan.next_round();
@@ -110,8 +110,8 @@ impl Breaker {
         if self.is_over() {
             return;
         }
-        if !self.make_one().await {
-            self.wait(AGAIN_AFTER).await;
+        if !self.inject_one().await {
+            self.wait(RETRY_DELAY).await;
         }
     }
 
@@ -132,7 +132,7 @@ impl Breaker {
     }
 
     /// Injects the least used kind of fault that is possible at the moment. Returns `false` if none is.
-    async fn make_one(&mut self) -> bool {
+    async fn inject_one(&mut self) -> bool {
         for kind in self.order.plan.order() {
             let fault = self.order.faults[kind].clone();
             if self.kinds.values().any(|open| *open == fault.kind()) {
@@ -141,15 +141,15 @@ impl Breaker {
             let mut dice = self.order.plan.dice();
             let since_ns = self.history().now_ns();
             let begun = fault.begin(&self.order.stage.cluster, &mut dice);
-            match tokio::time::timeout(MAKING_MAX, begun).await {
+            match tokio::time::timeout(FAULT_TIMEOUT, begun).await {
                 Ok(Ok(Some(begun))) => {
                     self.order.plan.made(kind);
                     self.begun(fault.kind(), begun, since_ns);
                     return true;
                 }
                 Ok(Ok(None)) => *self.broken.declined.entry(fault.kind()).or_default() += 1,
-                Ok(Err(error)) => self.trouble(format!("{} could not be injected: {error:#}", fault.kind())),
-                Err(_) => self.trouble(format!("{} was not injected within {MAKING_MAX:?}", fault.kind())),
+                Ok(Err(error)) => self.report_error(format!("{} could not be injected: {error:#}", fault.kind())),
+                Err(_) => self.report_error(format!("{} was not injected within {FAULT_TIMEOUT:?}", fault.kind())),
             }
         }
         false
@@ -167,10 +167,10 @@ impl Breaker {
                 // Ignore the error: the sender is dropped only when nothing waits for this task any more.
                 _ = heal_now.wait_for(|now| *now) => {}
             }
-            let healed = tokio::time::timeout(MAKING_MAX, begun.heal).await;
+            let healed = tokio::time::timeout(FAULT_TIMEOUT, begun.heal).await;
             let healed = match healed {
                 Ok(healed) => healed.map_err(|error| format!("{error:#}")),
-                Err(_) => Err(format!("not within {MAKING_MAX:?}")),
+                Err(_) => Err(format!("not within {FAULT_TIMEOUT:?}")),
             };
             (id, kind, healed)
         });
@@ -179,13 +179,13 @@ impl Breaker {
     fn healed(&mut self, healed: Result<Healed, tokio::task::JoinError>) {
         let (id, kind, result) = match healed {
             Ok(healed) => healed,
-            Err(error) => return self.trouble(format!("a fault was not healed: {error}")),
+            Err(error) => return self.report_error(format!("a fault was not healed: {error}")),
         };
         spells::heal(self.history(), kind, id, result.as_ref().err().cloned());
         self.order.board.healed(id);
         self.kinds.remove(&id);
         if let Err(error) = result {
-            self.trouble(format!("{kind} could not be healed: {error}"));
+            self.report_error(format!("{kind} could not be healed: {error}"));
         }
     }
 
@@ -230,7 +230,7 @@ impl Breaker {
         self.next - 1
     }
 
-    fn trouble(&mut self, what: String) {
+    fn report_error(&mut self, what: String) {
         eprintln!("trouble: {what}");
         self.broken.troubles.push(what);
     }

@@ -12,16 +12,16 @@ const NS: u64 = 1_000_000_000;
 /// The number of times each selected kind of fault must occur, if the run is long enough.
 pub const TIMES: u64 = 3;
 /// The length of the windows before and after a fault in which writes are counted.
-const BESIDE_NS: u64 = 10 * NS;
+const WINDOW_NS: u64 = 10 * NS;
 /// The minimum length of the "during" window, because even an instantaneous fault has effects such as an election.
 const DURING_NS_MIN: u64 = 5 * NS;
 /// The minimum number of acknowledged writes in each of the windows before, during and after a fault, summed over all
 /// faults of a kind.
-const WRITES: u64 = 10;
+const WRITES_MIN: u64 = 10;
 /// The minimum number of successful operations in a run.
-const OPERATIONS: u64 = 100;
+const OPERATIONS_MIN: u64 = 100;
 /// The limit on unknown outcomes, in percent of all operations.
-const UNKNOWN_BELOW: u64 = 20;
+const UNKNOWN_PERCENT_LIMIT: u64 = 20;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Gate {
@@ -46,36 +46,36 @@ pub type Judged<'a> = BTreeMap<&'a str, Vec<(&'static str, u64)>>;
 
 /// Evaluates all gates, using only data from the history.
 pub fn gates(meant: &Meant, measures: &Measures, spells: &[Spell], judged: &Judged) -> Vec<Gate> {
-    let mut gates = vec![enough(measures), unknown(measures)];
+    let mut gates = vec![enough_operations(measures), unknown(measures)];
     for kind in meant.kinds {
         let of_kind: Vec<&Spell> = spells.iter().filter(|spell| spell.kind == *kind).collect();
         gates.push(times(meant, kind, of_kind.len() as u64));
         if !of_kind.is_empty() {
-            gates.push(around(meant, kind, &of_kind, measures));
+            gates.push(writes_around(meant, kind, &of_kind, measures));
         }
     }
     if !meant.kinds.is_empty() {
         gates.push(quiet(spells, measures));
     }
-    gates.extend(judged.iter().map(|(checker, counts)| something(checker, counts)));
+    gates.extend(judged.iter().map(|(checker, counts)| checker_had_input(checker, counts)));
     gates
 }
 
-fn something(checker: &str, counts: &[(&str, u64)]) -> Gate {
-    let told: Vec<String> = counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
+fn checker_had_input(checker: &str, counts: &[(&str, u64)]) -> Gate {
+    let reported: Vec<String> = counts.iter().map(|(what, count)| format!("{count} {what}")).collect();
     Gate {
         name: format!("checker {checker} had something to judge"),
         met: counts.iter().all(|(_, count)| *count > 0),
-        why: told.join(", "),
+        why: reported.join(", "),
     }
 }
 
-fn enough(measures: &Measures) -> Gate {
+fn enough_operations(measures: &Measures) -> Gate {
     let ok = measures.total.ok;
     Gate {
         name: "enough operations".to_owned(),
-        met: ok >= OPERATIONS,
-        why: format!("{ok} succeeded, at least {OPERATIONS} are required"),
+        met: ok >= OPERATIONS_MIN,
+        why: format!("{ok} succeeded, at least {OPERATIONS_MIN} are required"),
     }
 }
 
@@ -83,20 +83,20 @@ fn unknown(measures: &Measures) -> Gate {
     let (unknown, all) = (measures.total.unknown, measures.total.all());
     Gate {
         name: "few unknown outcomes".to_owned(),
-        met: unknown * 100 < all.max(1) * UNKNOWN_BELOW,
-        why: format!("{unknown} of {all} operations, less than {UNKNOWN_BELOW} % is required"),
+        met: unknown * 100 < all.max(1) * UNKNOWN_PERCENT_LIMIT,
+        why: format!("{unknown} of {all} operations, less than {UNKNOWN_PERCENT_LIMIT} % is required"),
     }
 }
 
 /// Returns how often each kind of fault must occur: three times, or less in a short run, but at least once. The
 /// estimate reserves half of the run for the faults' duration and the fault-free periods.
-fn times_asked(meant: &Meant) -> u64 {
+fn times_required(meant: &Meant) -> u64 {
     let possible = meant.seconds * 1000 / meant.every_ms.max(1) / 2;
     (possible / meant.kinds.len().max(1) as u64).clamp(1, TIMES)
 }
 
 fn times(meant: &Meant, kind: &str, times: u64) -> Gate {
-    let asked = times_asked(meant);
+    let asked = times_required(meant);
     let short = match asked < TIMES {
         true => format!("; the time is too short for {TIMES}"),
         false => String::new(),
@@ -108,25 +108,25 @@ fn times(meant: &Meant, kind: &str, times: u64) -> Gate {
     }
 }
 
-fn around(meant: &Meant, kind: &str, spells: &[&Spell], measures: &Measures) -> Gate {
+fn writes_around(meant: &Meant, kind: &str, spells: &[&Spell], measures: &Measures) -> Gate {
     let (mut before, mut during, mut after) = (0, 0, 0);
     for spell in spells {
         let begun = spell.begun_ns;
         let healed = spell
             .healed_ns
-            .unwrap_or(u64::MAX - BESIDE_NS)
+            .unwrap_or(u64::MAX - WINDOW_NS)
             .max(begun + DURING_NS_MIN);
-        before += measures.written_between(begun.saturating_sub(BESIDE_NS), begun);
+        before += measures.written_between(begun.saturating_sub(WINDOW_NS), begun);
         during += measures.written_between(begun, healed);
-        after += measures.written_between(healed, healed + BESIDE_NS);
+        after += measures.written_between(healed, healed + WINDOW_NS);
     }
     // Require no writes during faults that affect a majority, because none can be acknowledged then.
     let majority = meant.nodes / 2 + 1;
     let can_work = spells.iter().any(|spell| (spell.nodes.len() as u64) < majority);
     Gate {
         name: format!("writes before, during and after {kind}"),
-        met: before >= WRITES && after >= WRITES && (during >= WRITES || !can_work),
-        why: format!("{before} before, {during} during, {after} after; at least {WRITES} are required"),
+        met: before >= WRITES_MIN && after >= WRITES_MIN && (during >= WRITES_MIN || !can_work),
+        why: format!("{before} before, {during} during, {after} after; at least {WRITES_MIN} are required"),
     }
 }
 
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_kind_that_came_too_seldom_or_never_is_told() {
+    fn a_fault_kind_that_occurs_too_rarely_is_reported() {
         let spells = three_kills();
         let missed = missed(&["kill", "pause"], &measures(|_| false), &spells, 5);
         assert_eq!(missed, ["pause came often enough"]);
@@ -220,22 +220,22 @@ mod tests {
             seconds,
             every_ms: 2000,
         };
-        assert_eq!(times_asked(&meant(100, &[])), 3);
-        assert_eq!(times_asked(&meant(3, &[])), 1);
+        assert_eq!(times_required(&meant(100, &[])), 3);
+        assert_eq!(times_required(&meant(3, &[])), 1);
         assert!(times(&meant(3, &[]), "kill", 1).why.contains("too short for 3"));
         assert!(!times(&meant(100, &[]), "kill", 3).why.contains("too short"));
     }
 
     #[test]
-    fn nothing_acknowledged_during_a_fault_of_a_minority_is_told() {
+    fn no_writes_during_a_minority_fault_is_reported() {
         let stalled = |tenth: u64| {
             [200..250, 400..450, 600..650]
                 .iter()
                 .any(|stall| stall.contains(&tenth))
         };
         let measures = measures(stalled);
-        let told = ["writes before, during and after kill"];
-        assert_eq!(missed(&["kill"], &measures, &three_kills(), 5), told);
+        let reported = ["writes before, during and after kill"];
+        assert_eq!(missed(&["kill"], &measures, &three_kills(), 5), reported);
         // The same stalls are acceptable if the faults affect a majority.
         let mut spells = three_kills();
         spells
@@ -246,29 +246,29 @@ mod tests {
     }
 
     #[test]
-    fn too_much_unknown_is_told() {
-        let told = missed(&["kill"], &measures(|tenth| tenth % 4 == 0), &three_kills(), 5);
-        assert_eq!(told, ["few unknown outcomes"]);
+    fn too_many_unknown_outcomes_are_reported() {
+        let reported = missed(&["kill"], &measures(|tenth| tenth % 4 == 0), &three_kills(), 5);
+        assert_eq!(reported, ["few unknown outcomes"]);
     }
 
     #[test]
-    fn a_quiet_time_without_progress_or_none_at_all_is_told() {
-        let told = missed(
+    fn a_missing_or_idle_quiet_period_is_reported() {
+        let reported = missed(
             &["kill"],
             &measures(|tenth| (10..40).contains(&tenth)),
             &three_kills(),
             5,
         );
-        assert_eq!(told, ["progress in quiet times"]);
+        assert_eq!(reported, ["progress in quiet times"]);
         let mut spells = three_kills();
         spells.retain(|spell| spell.kind != QUIET);
-        let told = missed(&["kill"], &measures(|_| false), &spells, 5);
-        assert_eq!(told, ["progress in quiet times"]);
+        let reported = missed(&["kill"], &measures(|_| false), &spells, 5);
+        assert_eq!(reported, ["progress in quiet times"]);
     }
 
     #[test]
-    fn a_checker_with_nothing_to_judge_and_a_run_without_operations_are_told() {
-        let told = missed(&[], &Measures::default(), &[], 0);
-        assert_eq!(told, ["enough operations", "checker rooms had something to judge"]);
+    fn an_idle_checker_and_a_run_without_operations_are_reported() {
+        let reported = missed(&[], &Measures::default(), &[], 0);
+        assert_eq!(reported, ["enough operations", "checker rooms had something to judge"]);
     }
 }

@@ -50,7 +50,7 @@ const SETTLE: Duration = Duration::from_secs(3);
 const DRAIN_WITHIN: Duration = Duration::from_secs(600);
 /// The interval between checks for exited nodes. It is short, because the next fault may restart a node and hide its
 /// exit.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const EXIT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The components of a run. Tests can supply their own.
 pub struct Parts {
@@ -83,7 +83,7 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
     history.nemesis(spells::SETTINGS, entry);
 
     let (faults, skipped) = permitted(std::mem::take(&mut parts.faults), &parts.cluster);
-    let mut found = Found::default();
+    let mut found = Findings::default();
     board.phase("preparing");
     for workload in &parts.workloads {
         let prepared = workload.prepare(&stage).await;
@@ -133,13 +133,13 @@ pub async fn run(settings: &Settings, mut parts: Parts, stop: watch::Receiver<bo
     let mut outcome = conclude(settings, &events, &checkers, &kinds, broken, found)?;
     outcome.skipped = skipped;
     outcome.versions = versions;
-    write_down(&outcome, &events, &settings.out)?;
+    write_results(&outcome, &events, &settings.out)?;
     Ok(outcome)
 }
 
 /// The findings collected during a run.
 #[derive(Debug, Default)]
-struct Found {
+struct Findings {
     failures: Vec<String>,
     doubts: Vec<String>,
     converged_ms: Option<u64>,
@@ -169,7 +169,7 @@ async fn work(
     faults: Vec<Arc<dyn Fault>>,
     board: &Arc<Board>,
     stop: watch::Receiver<bool>,
-    found: &mut Found,
+    found: &mut Findings,
 ) -> Broken {
     let mut clients = JoinSet::new();
     for workload in &parts.workloads {
@@ -190,13 +190,13 @@ async fn work(
     };
     board.phase("clients at work");
     board.until(Some(until));
-    let mut look = tokio::time::interval(LOOK_EVERY);
+    let mut exit_check = tokio::time::interval(EXIT_CHECK_INTERVAL);
     let mut breaking = Box::pin(breaker::break_things(order));
     let broken = loop {
         tokio::select! {
             broken = &mut breaking => break broken,
             Some(ended) = clients.join_next() => found.ended(ended),
-            _ = look.tick() => drop((parts.unexpected_ends)(&parts.cluster)),
+            _ = exit_check.tick() => drop((parts.unexpected_ends)(&parts.cluster)),
         }
     };
     board.until(None);
@@ -217,7 +217,7 @@ async fn work(
     broken
 }
 
-impl Found {
+impl Findings {
     fn ended(&mut self, ended: Result<Result<()>, tokio::task::JoinError>) {
         let failure = match ended {
             Ok(Ok(())) => return,
@@ -247,9 +247,9 @@ fn conclude(
     checkers: &[Box<dyn Checker>],
     kinds: &[String],
     broken: Broken,
-    found: Found,
+    found: Findings,
 ) -> Result<Outcome> {
-    let Found {
+    let Findings {
         mut failures,
         mut doubts,
         converged_ms,
@@ -305,7 +305,7 @@ fn conclude(
     })
 }
 
-fn write_down(outcome: &Outcome, events: &[Event], out: &Path) -> Result<()> {
+fn write_results(outcome: &Outcome, events: &[Event], out: &Path) -> Result<()> {
     let write = |name: &str, text: String| {
         std::fs::write(out.join(name), text).with_context(|| format!("failed to write {name}"))
     };

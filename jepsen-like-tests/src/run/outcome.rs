@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_outweighs_doubts_and_a_doubt_is_no_pass() {
+    fn a_failure_outweighs_doubts_and_a_doubt_is_inconclusive() {
         assert_eq!(Conclusion::of(0, 0).exit_code(), 0);
         assert_eq!(Conclusion::of(1, 0).exit_code(), 1);
         assert_eq!(Conclusion::of(1, 1).exit_code(), 1);

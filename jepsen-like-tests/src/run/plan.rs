@@ -9,9 +9,9 @@ use rand_chacha::ChaCha8Rng;
 
 /// The number of faults in a round without overlap. The two types of round alternate, and a fault-free period follows
 /// each round.
-const ALONE: u64 = 3;
+const SINGLE_ROUND_FAULTS: u64 = 3;
 /// The number of faults in a round with overlap.
-const TOGETHER: u64 = 12;
+const OVERLAPPING_ROUND_FAULTS: u64 = 12;
 /// The plan's first random number stream. The clients use other streams of the same seed.
 const PLAN_STREAM: u64 = 1 << 62;
 
@@ -75,16 +75,16 @@ impl Plan {
 
     /// Returns the maximum number of simultaneous faults in this round.
     pub fn open_max(&self) -> usize {
-        if self.is_alone() { 1 } else { self.at_once }
+        if self.is_single_round() { 1 } else { self.at_once }
     }
 
-    fn is_alone(&self) -> bool {
+    fn is_single_round(&self) -> bool {
         self.round.is_multiple_of(2) || self.at_once == 1
     }
 
     /// Returns whether the round is complete, so that a fault-free period is due.
     pub fn round_is_over(&self) -> bool {
-        self.made >= if self.is_alone() { ALONE } else { TOGETHER }
+        self.made >= if self.is_single_round() { SINGLE_ROUND_FAULTS } else { OVERLAPPING_ROUND_FAULTS }
     }
 
     pub fn next_round(&mut self) {
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn every_kind_comes_before_any_comes_once_more() {
+    fn every_kind_occurs_before_any_repeats() {
         let drawn = drawn(1, 36, |_| false);
         for third in drawn.chunks(12) {
             let mut kinds = third.to_vec();
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn rounds_are_alone_and_together_in_turn() {
+    fn single_and_overlapping_rounds_alternate() {
         let mut plan = Plan::new(2, 1, 3, EVERY);
         assert_eq!(plan.open_max(), 1);
         plan.next_round();
@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_are_around_what_was_asked_for() {
+    fn pauses_are_close_to_the_configured_interval() {
         let mut plan = Plan::new(2, 1, 3, EVERY);
         let pauses: Vec<Duration> = (0..100).map(|_| plan.pause()).collect();
         assert!(pauses.iter().all(|pause| (EVERY / 2..EVERY * 3 / 2).contains(pause)));

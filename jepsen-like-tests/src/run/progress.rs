@@ -9,8 +9,8 @@ use indicatif::{ProgressBar, ProgressStyle};
 use super::board::Board;
 use crate::history::{Ended, History};
 
-const LOOK_EVERY: Duration = Duration::from_millis(250);
-const LINE_EVERY: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A guard that prints progress until it is dropped.
 #[derive(Debug)]
@@ -25,7 +25,7 @@ impl Progress {
             let style = ProgressStyle::with_template("{spinner} {wide_msg}").expect("the template is well-formed");
             ProgressBar::new_spinner().with_style(style)
         });
-        let task = tokio::spawn(tell(board, history, bar.clone()));
+        let task = tokio::spawn(print_progress(board, history, bar.clone()));
         Self { task, bar }
     }
 }
@@ -39,14 +39,14 @@ impl Drop for Progress {
     }
 }
 
-async fn tell(board: Arc<Board>, history: Arc<History>, bar: Option<ProgressBar>) {
+async fn print_progress(board: Arc<Board>, history: Arc<History>, bar: Option<ProgressBar>) {
     let mut before = (Instant::now(), Ended::default());
     let mut phase = String::new();
     loop {
         // Stop waiting early if the phase changes.
-        let until = Instant::now() + if bar.is_some() { LOOK_EVERY } else { LINE_EVERY };
+        let until = Instant::now() + if bar.is_some() { POLL_INTERVAL } else { LINE_INTERVAL };
         while Instant::now() < until && board.shown().phase == phase {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         phase = board.shown().phase;
         let now = (Instant::now(), history.ended());

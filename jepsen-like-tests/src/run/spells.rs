@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_down_is_read_back() {
+    fn recorded_faults_are_read_back() {
         let history = History::in_memory();
         begin(&history, "kill", 0, "node 2, which leads", &[2], 5);
         begin(&history, "partition", 1, "1 2 | 3", &[1, 2, 3], 6);

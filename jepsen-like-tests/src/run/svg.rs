@@ -6,7 +6,7 @@ use maud::{Markup, html};
 const WIDTH: f64 = 960.0;
 /// The width of the label column to the left of the plot area.
 const LEFT: f64 = 130.0;
-const LANE: f64 = 16.0;
+const ROW_HEIGHT: f64 = 16.0;
 const HEIGHT: f64 = 120.0;
 
 /// A row of bars. Each bar has a start and an end in seconds, and a tooltip.
@@ -25,18 +25,18 @@ pub(super) struct Line {
 
 /// Draws rows of bars on a time axis, one row below the other.
 pub(super) fn rows(rows: &[Row], seconds: usize) -> Markup {
-    let height = LANE * rows.len() as f64;
+    let height = ROW_HEIGHT * rows.len() as f64;
     let x = |second: f64| LEFT + WIDTH * (second / seconds.max(1) as f64).min(1.0);
     html! {
         svg viewBox=(format!("0 0 {} {}", LEFT + WIDTH, height)) role="img" {
-            @for (place, row) in rows.iter().enumerate() {
-                @let top = LANE * place as f64;
+            @for (index, row) in rows.iter().enumerate() {
+                @let top = ROW_HEIGHT * index as f64;
                 text x="0" y=(top + 12.0) { (row.label) }
-                line class="grid" x1=(LEFT) x2=(LEFT + WIDTH) y1=(top + LANE) y2=(top + LANE) {}
+                line class="grid" x1=(LEFT) x2=(LEFT + WIDTH) y1=(top + ROW_HEIGHT) y2=(top + ROW_HEIGHT) {}
                 @for (from, to, title) in &row.bars {
                     // Use a minimum width, so that even a very short bar is visible.
                     rect class=(row.class) x=(short(x(*from))) y=(top + 3.0)
-                        width=(short((x(*to) - x(*from)).max(2.0))) height=(LANE - 5.0) { title { (title) } }
+                        width=(short((x(*to) - x(*from)).max(2.0))) height=(ROW_HEIGHT - 5.0) { title { (title) } }
                 }
             }
         }
@@ -69,13 +69,13 @@ pub(super) fn lines(lines: &[Line], unit: &str, log: bool) -> Markup {
                     text class="mark" x=(LEFT - 6.0) y=(short(y(mark) + 4.0)) { (short(mark)) " " (unit) }
                 }
             }
-            @for (place, line) in lines.iter().enumerate() {
+            @for (index, line) in lines.iter().enumerate() {
                 @for piece in pieces(&line.values) {
                     polyline class=(line.class)
                         points=(piece.iter().map(|(second, value)| format!("{},{}", short(x(*second)), short(y(*value))))
                             .collect::<Vec<_>>().join(" ")) {}
                 }
-                text class=(format!("key {}", line.class)) x="0" y=(20.0 + 14.0 * place as f64) { (line.label) }
+                text class=(format!("key {}", line.class)) x="0" y=(20.0 + 14.0 * index as f64) { (line.label) }
             }
             text class="mark" x=(LEFT + WIDTH) y=(HEIGHT + 14.0) { (seconds) " s" }
             text x=(LEFT) y=(HEIGHT + 14.0) { "0 s" }
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gap_parts_a_line() {
+    fn a_gap_splits_a_line() {
         let values = [Some(1.0), Some(2.0), None, Some(3.0)];
         assert_eq!(pieces(&values), [vec![(0, 1.0), (1, 2.0)], vec![(3, 3.0), (3, 3.0)]]);
         assert_eq!(pieces(&[]), Vec::<Vec<(usize, f64)>>::new());

@@ -18,14 +18,14 @@ pub(super) const ATTEMPT: Duration = Duration::from_secs(2);
 /// The extra time that a client waits for a response after the request's own time-out.
 const MARGIN: Duration = Duration::from_millis(500);
 /// How long a client avoids a node after a failed request, so that one paused node does not block all clients.
-const SHUNNED: Duration = Duration::from_secs(2);
+const AVOID_FOR: Duration = Duration::from_secs(2);
 /// One in this many operations may go to an avoided node, because a broken node's responses need checking too.
-const REGARDLESS: u32 = 16;
+const ANY_NODE_ONE_IN: u32 = 16;
 /// The delay after a failed request, so that a cluster without a leader is not flooded. It is random, so that clients
 /// do not all retry at once.
 const BACK_OFF_MS: std::ops::Range<u64> = 20..100;
 /// The delay between two attempts in `well`.
-const AGAIN_AFTER: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long preparing and draining wait for the cluster to be healthy.
 pub(super) const WELL: Duration = Duration::from_secs(30);
 
@@ -79,7 +79,7 @@ pub(super) struct Client {
     pub(super) name: String,
     asked: u64,
     /// The nodes that recently failed a request, with the time until which each is avoided.
-    shunned: BTreeMap<u64, Instant>,
+    avoided: BTreeMap<u64, Instant>,
 }
 
 impl Client {
@@ -96,7 +96,7 @@ impl Client {
             dice,
             name: format!("{kind}{number}"),
             asked: 0,
-            shunned: BTreeMap::new(),
+            avoided: BTreeMap::new(),
         }
     }
 
@@ -107,11 +107,11 @@ impl Client {
     /// Picks a random node, usually one that is not being avoided.
     pub(super) fn node(&mut self) -> u64 {
         let now = Instant::now();
-        self.shunned.retain(|_, until| *until > now);
+        self.avoided.retain(|_, until| *until > now);
         let mut nodes = self.stage.cluster.ids();
-        let any_serves = nodes.iter().any(|node| !self.shunned.contains_key(node));
-        if any_serves && !self.dice.random_ratio(1, REGARDLESS) {
-            nodes.retain(|node| !self.shunned.contains_key(node));
+        let any_serves = nodes.iter().any(|node| !self.avoided.contains_key(node));
+        if any_serves && !self.dice.random_ratio(1, ANY_NODE_ONE_IN) {
+            nodes.retain(|node| !self.avoided.contains_key(node));
         }
         nodes[self.dice.random_range(0..nodes.len())]
     }
@@ -155,7 +155,7 @@ impl Client {
 
     /// Avoids the node for a while.
     pub(super) fn shun(&mut self, node: u64) {
-        self.shunned.insert(node, Instant::now() + SHUNNED);
+        self.avoided.insert(node, Instant::now() + AVOID_FOR);
     }
 
     /// Sends the call to the node once, with the time-out [`ATTEMPT`].
@@ -234,6 +234,6 @@ pub(super) async fn well(stage: &Stage, node: u64, call: Call, status: u16) -> R
             Instant::now() < until,
             "{asked}: not within {WELL:?}; last result: {reason}"
         );
-        tokio::time::sleep(AGAIN_AFTER).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }

@@ -27,7 +27,7 @@ const CLIENTS: u64 = 6;
 const THINK: Duration = Duration::from_millis(10);
 /// How long half of the clients retry a write to learn its outcome. The others never retry, so that the history also
 /// has writes with an unknown outcome.
-const PATIENCE: Duration = Duration::from_secs(6);
+const RETRY_FOR: Duration = Duration::from_secs(6);
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Registers;
@@ -49,7 +49,7 @@ impl Workload for Registers {
             client.record(Kind::Invoke, WRITE, of(&name, Some(json!(value))));
             let call = Call::post("/v1/users", &json!({ "user": name, "display_name": value }));
             let answer = well(stage, node, call.key(&value), 201).await?;
-            let (_, rev) = seen(&answer)?;
+            let (_, rev) = value_and_rev(&answer)?;
             let rev = Some(rev);
             client.record(Kind::Ok, WRITE, Entry { rev, ..of(&name, None) });
         }
@@ -59,13 +59,13 @@ impl Workload for Registers {
     fn clients(&self, stage: &Arc<Stage>) -> Vec<BoxFuture<'static, Result<()>>> {
         let client = |number| -> BoxFuture<'static, Result<()>> {
             let client = Client::new(stage, "register", number);
-            let patience = if number % 2 == 0 { PATIENCE } else { Duration::ZERO };
-            let known = vec![None; REGISTERS];
+            let retry_for = if number % 2 == 0 { RETRY_FOR } else { Duration::ZERO };
+            let last_revs = vec![None; REGISTERS];
             Box::pin(
                 User {
                     client,
-                    patience,
-                    known,
+                    retry_for,
+                    last_revs,
                 }
                 .work(),
             )
@@ -84,7 +84,7 @@ impl Workload for Registers {
                 };
                 client.record(Kind::Invoke, READ, entry.clone());
                 let answer = well(stage, node, Call::get(path(&name)), 200).await?;
-                let (value, rev) = seen(&answer)?;
+                let (value, rev) = value_and_rev(&answer)?;
                 let (value, rev) = (Some(json!(value)), Some(rev));
                 client.record(Kind::Ok, READ, Entry { value, rev, ..entry });
             }
@@ -115,7 +115,7 @@ fn of(name: &str, value: Option<Value>) -> Entry {
 }
 
 /// Returns the register's value and rev from a response.
-fn seen(answer: &Answer) -> Result<(String, u64)> {
+fn value_and_rev(answer: &Answer) -> Result<(String, u64)> {
     let user = answer.json()?;
     let value = user.get("display_name").and_then(Value::as_str);
     let rev = user.get("rev").and_then(Value::as_u64);
@@ -125,16 +125,16 @@ fn seen(answer: &Answer) -> Result<(String, u64)> {
 
 struct User {
     client: Client,
-    patience: Duration,
+    retry_for: Duration,
     /// The last seen rev of each register.
-    known: Vec<Option<u64>>,
+    last_revs: Vec<Option<u64>>,
 }
 
 impl User {
     async fn work(mut self) -> Result<()> {
         while !self.client.is_stopping() {
             let number = self.client.dice.random_range(0..REGISTERS);
-            match (self.client.dice.random_range(0..10), self.known[number]) {
+            match (self.client.dice.random_range(0..10), self.last_revs[number]) {
                 (0..4, _) | (6.., None) => self.read(number).await?,
                 (4..6, _) => self.write(number, None).await?,
                 (_, rev) => self.write(number, rev).await?,
@@ -153,8 +153,8 @@ impl User {
         self.client.record(Kind::Invoke, READ, entry.clone());
         match self.client.ask(node, Call::get(path(&name))).await? {
             Reply::Decided(answer) if answer.status == 200 => {
-                let (value, rev) = seen(&answer)?;
-                self.known[number] = Some(rev);
+                let (value, rev) = value_and_rev(&answer)?;
+                self.last_revs[number] = Some(rev);
                 let (value, rev) = (Some(json!(value)), Some(rev));
                 self.client.record(Kind::Ok, READ, Entry { value, rev, ..entry });
             }
@@ -185,9 +185,9 @@ impl User {
         };
         let value = Some(value);
         self.client.record(Kind::Invoke, f, Entry { value, ..entry.clone() });
-        match self.client.settle(node, call, Duration::ZERO, self.patience).await? {
+        match self.client.settle(node, call, Duration::ZERO, self.retry_for).await? {
             Reply::Decided(answer) if answer.status == 200 => {
-                let (value, rev) = seen(&answer)?;
+                let (value, rev) = value_and_rev(&answer)?;
                 if value != text {
                     // A replayed response shows the register's current state. The write was applied, but its rev is
                     // unknown.
@@ -199,12 +199,12 @@ impl User {
                     self.client.record_failure(f, &name, Reply::Unknown(error));
                     return Ok(());
                 }
-                self.known[number] = Some(rev);
+                self.last_revs[number] = Some(rev);
                 let rev = Some(rev);
                 self.client.record(Kind::Ok, f, Entry { rev, ..entry });
             }
             Reply::Decided(answer) if answer.status == 412 && if_rev.is_some() => {
-                self.known[number] = None;
+                self.last_revs[number] = None;
                 let (rev, error) = (if_rev, Some(answer.code()));
                 self.client.record(Kind::Fail, f, Entry { rev, error, ..entry });
             }

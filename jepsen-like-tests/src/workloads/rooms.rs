@@ -23,7 +23,7 @@ const ROOM_MESSAGES: u64 = 2000;
 pub(super) const LANES: usize = 4;
 /// The time-out for a healthy cluster to serve one linearizable read.
 const POSITION_TIMEOUT: Duration = Duration::from_secs(30);
-const AGAIN_AFTER: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The rooms of one workload.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ struct Lane {
     /// The number of the room in use.
     current: AtomicU64,
     /// Set while one client creates the next room. The other clients keep using the current one.
-    turning: AtomicBool,
+    switching: AtomicBool,
 }
 
 impl Rooms {
@@ -70,8 +70,8 @@ impl Rooms {
     /// Switches the lane to a new room if `seq` shows that `room` is full. If the new room cannot be created, the next
     /// client tries again.
     pub(super) async fn turn(&self, client: &mut Client, lane: usize, room: &str, seq: u64) -> Result<()> {
-        let Lane { current, turning } = &self.lanes[lane];
-        if seq < ROOM_MESSAGES || self.room(lane) != room || turning.swap(true, Ordering::AcqRel) {
+        let Lane { current, switching } = &self.lanes[lane];
+        if seq < ROOM_MESSAGES || self.room(lane) != room || switching.swap(true, Ordering::AcqRel) {
             return Ok(());
         }
         let next = current.load(Ordering::Acquire) + 1;
@@ -80,7 +80,7 @@ impl Rooms {
         if matches!(made, Ok(true)) && self.room(lane) == room {
             current.store(next, Ordering::Release);
         }
-        turning.store(false, Ordering::Release);
+        switching.store(false, Ordering::Release);
         made.map(drop)
     }
 
@@ -114,7 +114,7 @@ impl Rooms {
             let mut seen: BTreeMap<u64, Vec<(u64, String)>> = BTreeMap::new();
             for (node, read) in nodes.iter().zip(join_all(reads).await) {
                 let page = read.with_context(|| format!("draining {room} from node {node}"))?;
-                note(stage, *node, &room, page, &mut seen);
+                record_drain(stage, *node, &room, page, &mut seen);
             }
         }
         Ok(())
@@ -122,7 +122,7 @@ impl Rooms {
 }
 
 /// Records one node's copy of a room. A copy that equals an earlier node's is recorded as a reference and a hash.
-fn note(stage: &Stage, node: u64, room: &str, page: Vec<(u64, String)>, seen: &mut BTreeMap<u64, Vec<(u64, String)>>) {
+fn record_drain(stage: &Stage, node: u64, room: &str, page: Vec<(u64, String)>, seen: &mut BTreeMap<u64, Vec<(u64, String)>>) {
     let process = stage.history.new_client();
     let key = Some(room.to_owned());
     let begun = Entry {
@@ -159,7 +159,7 @@ async fn position(stage: &Stage) -> Result<String> {
         match answer {
             Ok(answer) if answer.status == 200 => break answer,
             other if Instant::now() > until => bail!("no linearizable read is answered: {other:?}"),
-            _ => tokio::time::sleep(AGAIN_AFTER).await,
+            _ => tokio::time::sleep(RETRY_DELAY).await,
         }
     };
     let level = answer.header("X-Quorate-Level");

@@ -13,7 +13,7 @@ use crate::http::Call;
 use crate::workload::messages;
 
 /// One in this many messages is sent again after it was acknowledged. It must get the same response.
-const AGAIN: u32 = 4;
+const RESEND_ONE_IN: u32 = 4;
 
 pub(super) struct Sends;
 
@@ -50,8 +50,8 @@ impl Writes for Sends {
                     let seq = seq_of(&answer)?;
                     let done = Entry::of(room, node);
                     client.record(Kind::Ok, SEND, Entry { seq: Some(seq), ..done });
-                    if client.dice.random_ratio(1, AGAIN) {
-                        again(client, call, seq).await?;
+                    if client.dice.random_ratio(1, RESEND_ONE_IN) {
+                        resend(client, call, seq).await?;
                     }
                     return Ok(Some(seq));
                 }
@@ -82,7 +82,7 @@ fn keyed(client: &mut Client, room: &str, text: &str) -> Call {
 
 /// Resends an acknowledged message, and checks that the response is a replay with the same seq. This is not recorded in
 /// the history.
-async fn again(client: &mut Client, call: Call, seq: u64) -> Result<()> {
+async fn resend(client: &mut Client, call: Call, seq: u64) -> Result<()> {
     let node = client.node();
     if let Reply::Decided(answer) = client.ask(node, call).await? {
         let replayed = is_replayed(&answer);

@@ -26,7 +26,7 @@ const KEYS: u64 = 2;
 /// position would go back in time.
 const THINK: Duration = Duration::from_millis(8);
 /// The number of operations in one session.
-const SESSION: u64 = 100;
+const SESSION_OPERATIONS: u64 = 100;
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Sessions;
@@ -116,7 +116,7 @@ impl Key {
     /// only its seq.
     fn shows(&self, answer: &Answer, value: &str) -> Result<bool> {
         match self {
-            Self::User(_) => Ok(self.seen(answer)?.0 == value),
+            Self::User(_) => Ok(self.value_and_rev(answer)?.0 == value),
             Self::Room(_) => Ok(true),
         }
     }
@@ -132,7 +132,7 @@ impl Key {
     }
 
     /// Returns the value and rev from the response to a read.
-    fn seen(&self, answer: &Answer) -> Result<(String, u64)> {
+    fn value_and_rev(&self, answer: &Answer) -> Result<(String, u64)> {
         let json = answer.json()?;
         let (entity, rev, value) = match self {
             Self::User(_) => (Some(&json), "rev", "display_name"),
@@ -147,11 +147,11 @@ impl Key {
 async fn work(mut client: Client) -> Result<()> {
     let keys = keys();
     // The latest position that the session has seen, and the number of operations that it has left.
-    let (mut position, mut left): (Option<String>, u64) = (None, SESSION);
+    let (mut position, mut left): (Option<String>, u64) = (None, SESSION_OPERATIONS);
     while !client.is_stopping() {
         if left == 0 {
             client.process = client.stage.history.new_client();
-            (position, left) = (None, SESSION);
+            (position, left) = (None, SESSION_OPERATIONS);
         }
         left -= 1;
         let (key, process) = (client.pick(&keys).clone(), client.process);
@@ -162,7 +162,7 @@ async fn work(mut client: Client) -> Result<()> {
         }
         if client.process != process {
             // After a write with an unknown outcome, start a new session.
-            (position, left) = (None, SESSION);
+            (position, left) = (None, SESSION_OPERATIONS);
         }
         client.pause(THINK).await;
     }
@@ -229,7 +229,7 @@ async fn read(client: &mut Client, key: &Key, position: &mut Option<String>) -> 
     client.record(Kind::Invoke, READ, entry.clone());
     match client.ask(node, call).await? {
         Reply::Decided(answer) if answer.status == 200 => {
-            let (value, rev) = key.seen(&answer)?;
+            let (value, rev) = key.value_and_rev(&answer)?;
             *position = Some(answer.position()?);
             let (value, rev) = (Some(json!(value)), Some(rev));
             client.record(Kind::Ok, READ, Entry { value, rev, ..entry });

@@ -29,7 +29,7 @@ const THINK: Duration = Duration::from_millis(40);
 /// The maximum number of events read from one connection. It is small, so that there are many resumptions.
 const FRAMES_MAX: usize = 40;
 /// How long a connection may be silent before the client closes it, because its node may be paused.
-const QUIET: Duration = Duration::from_secs(2);
+const SILENCE_MAX: Duration = Duration::from_secs(2);
 /// The page size of the drain, which is the API's maximum.
 const DRAIN_PAGE: u64 = 500;
 /// The time-out for streaming one whole room after the faults. A few thousand events take seconds.
@@ -234,7 +234,7 @@ async fn write(mut client: Client) -> Result<()> {
 
 /// A position in the stream.
 #[derive(Debug, Clone, Default)]
-struct Place {
+struct Cursor {
     /// The seq of the last message at or before this position.
     after: u64,
     /// The rev of the event at this position, or `None` if that event is a message.
@@ -255,9 +255,9 @@ struct Subscriber {
     client: Client,
     room: String,
     /// The position after the last received event.
-    at: Place,
+    at: Cursor,
     /// The positions of the events on the last connection, for rewinding.
-    earlier: Vec<Place>,
+    earlier: Vec<Cursor>,
 }
 
 impl Subscriber {
@@ -265,7 +265,7 @@ impl Subscriber {
         Self {
             client,
             room: room(number),
-            at: Place::default(),
+            at: Cursor::default(),
             earlier: Vec::new(),
         }
     }
@@ -336,7 +336,7 @@ impl Subscriber {
         Ok(false)
     }
 
-    fn is_time(&self, cut: Cut, frames: usize) -> bool {
+    fn should_close(&self, cut: Cut, frames: usize) -> bool {
         match cut {
             Cut::After(frames_max) => frames >= frames_max || self.client.is_stopping(),
             Cut::Behind(seq) => self.at.after >= seq,
@@ -347,12 +347,12 @@ impl Subscriber {
     async fn read(&mut self, stream: &mut Stream, cut: Cut) -> Result<(Vec<Frame>, Option<String>)> {
         let mut frames = Vec::new();
         self.earlier.clear();
-        while !self.is_time(cut, frames.len()) {
-            let event = match stream.next(QUIET).await {
+        while !self.should_close(cut, frames.len()) {
+            let event = match stream.next(SILENCE_MAX).await {
                 Ok(Some(event)) => event,
                 Ok(None) => return Ok((frames, Some("ended".to_owned()))),
                 // The stream was silent for too long, or the node is gone.
-                Err(error) if is_cut(&error) => return Ok((frames, Some(format!("{error:#}")))),
+                Err(error) if is_disconnect(&error) => return Ok((frames, Some(format!("{error:#}")))),
                 Err(error) => return Err(error),
             };
             let is_end = matches!(event.name.as_str(), "expired" | "slow_consumer");
@@ -383,7 +383,7 @@ impl Subscriber {
 }
 
 /// Returns whether the error is a broken or silent connection, rather than malformed data.
-fn is_cut(error: &anyhow::Error) -> bool {
+fn is_disconnect(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.is::<reqwest::Error>()) || error.to_string().starts_with("no event within")
 }
 
@@ -392,20 +392,20 @@ fn is_cut(error: &anyhow::Error) -> bool {
 fn frame_of(event: &stream::Event) -> Result<(Frame, Option<u64>)> {
     let number = |field: &str| event.data.get(field).and_then(Value::as_u64);
     let (seq, rev) = (number("seq"), number("rev"));
-    let place = |number: Option<u64>| number.with_context(|| format!("an event without seq or rev: {event:?}"));
+    let required = |number: Option<u64>| number.with_context(|| format!("an event without seq or rev: {event:?}"));
     let text = text_of(&event.data);
     Ok(match event.name.as_str() {
-        "message" => (Frame::Message { seq: place(seq)?, text }, None),
+        "message" => (Frame::Message { seq: required(seq)?, text }, None),
         "edit" => {
-            let (seq, rev) = (place(seq)?, place(rev)?);
+            let (seq, rev) = (required(seq)?, required(rev)?);
             (Frame::Edit { seq, rev, text }, Some(rev))
         }
         "redact" => {
-            let (seq, rev) = (place(seq)?, place(rev)?);
+            let (seq, rev) = (required(seq)?, required(rev)?);
             (Frame::Redact { seq, rev }, Some(rev))
         }
         "bookmark" => {
-            let rev = place(rev)?;
+            let rev = required(rev)?;
             (Frame::Bookmark { rev }, Some(rev))
         }
         name => {

@@ -26,37 +26,37 @@ const REFUSALS_MAX: u32 = 2;
 /// How long the drain waits without a newly accepted delivery before it gives up. Faults may have made a hook back off
 /// for a while.
 const SILENCE_MAX: Duration = Duration::from_secs(120);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug)]
 pub(super) struct Hooks {
-    desk: Arc<Desk>,
+    state: Arc<ReceiverState>,
     _receiver: Receiver,
 }
 
 /// The receiver's state.
 #[derive(Debug)]
-struct Desk {
+struct ReceiverState {
     history: Arc<History>,
     /// The random number generator, and the remaining refusals for each room. Locked for one draw.
-    dice: Mutex<(ChaCha8Rng, BTreeMap<String, u32>)>,
+    rng: Mutex<(ChaCha8Rng, BTreeMap<String, u32>)>,
     accepted: Reached,
     /// The error of the first request that violated the API.
-    complaint: OnceLock<String>,
+    first_error: OnceLock<String>,
 }
 
 impl Hooks {
     pub(super) async fn make(stage: &Stage) -> Result<Self> {
-        let desk = Arc::new(Desk {
+        let state = Arc::new(ReceiverState {
             history: stage.history.clone(),
-            dice: Mutex::new((ChaCha8Rng::seed_from_u64(stage.seed), BTreeMap::new())),
+            rng: Mutex::new((ChaCha8Rng::seed_from_u64(stage.seed), BTreeMap::new())),
             accepted: Reached::default(),
-            complaint: OnceLock::new(),
+            first_error: OnceLock::new(),
         });
-        let shared = desk.clone();
+        let shared = state.clone();
         let answer = move |request: Request<Bytes>| {
             shared.answer(&request).unwrap_or_else(|error| {
-                shared.complaint.get_or_init(|| format!("{error:#}"));
+                shared.first_error.get_or_init(|| format!("{error:#}"));
                 StatusCode::BAD_REQUEST
             })
         };
@@ -72,7 +72,7 @@ impl Hooks {
             .await?;
         }
         Ok(Self {
-            desk,
+            state,
             _receiver: receiver,
         })
     }
@@ -81,20 +81,20 @@ impl Hooks {
     pub(super) async fn wait_for(&self, sent: &Reached) -> Result<()> {
         let (mut lacked, mut since) = (u64::MAX, Instant::now());
         while lacked > 0 && since.elapsed() < SILENCE_MAX {
-            if let Some(complaint) = self.desk.complaint.get() {
-                bail!("invalid hook request: {complaint}");
+            if let Some(first_error) = self.state.first_error.get() {
+                bail!("invalid hook request: {first_error}");
             }
-            let lacks = self.desk.accepted.lacks(sent);
+            let lacks = self.state.accepted.lacks(sent);
             if lacks < lacked {
                 (lacked, since) = (lacks, Instant::now());
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 }
 
-impl Desk {
+impl ReceiverState {
     fn answer(&self, request: &Request<Bytes>) -> Result<StatusCode> {
         let id = request.headers().get("webhook-id").context("no webhook-id")?.to_str()?;
         let change = serde_json::from_slice(request.body()).context("not JSON")?;
@@ -117,11 +117,11 @@ impl Desk {
     }
 
     fn accepts(&self, room: &str) -> bool {
-        let (dice, refusals) = &mut *self.dice.lock().expect("no holder of this lock panics");
+        let (rng, refusals) = &mut *self.rng.lock().expect("no holder of this lock panics");
         let left = refusals.entry(room.to_owned()).or_default();
         let accepts = *left == 0;
         *left = if accepts {
-            dice.random_range(0..=REFUSALS_MAX)
+            rng.random_range(0..=REFUSALS_MAX)
         } else {
             *left - 1
         };

@@ -59,13 +59,13 @@ impl Member {
                 true => dice.random_range(1..=SMALL_BATCH_MAX),
                 false => BATCH_MAX,
             };
-            let lives = match dice.random_ratio(1, DROPPED_ONE_IN) {
+            let lifetime = match dice.random_ratio(1, DROPPED_ONE_IN) {
                 true => DROPPED_WITHIN.mul_f64(dice.random_range(0.0..1.0)),
                 false => Duration::MAX,
             };
-            let batch = self.next(max, lives).await?;
+            let batch = self.next(max, lifetime).await?;
             if self.client.dice.random_ratio(1, UNFINISHED_ONE_IN) {
-                self.break_off(&batch).await?;
+                self.abandon_batch(&batch).await?;
             } else {
                 self.process(&batch);
                 self.reply(ACK, "ack", &batch).await?;
@@ -83,7 +83,7 @@ impl Member {
         Ok(!batch.is_empty())
     }
 
-    async fn break_off(&mut self, batch: &[Item]) -> Result<()> {
+    async fn abandon_batch(&mut self, batch: &[Item]) -> Result<()> {
         let processed = self.client.dice.random_range(0..=batch.len());
         let acknowledged = self.client.dice.random_range(0..=processed);
         self.process(&batch[..processed]);
@@ -94,8 +94,8 @@ impl Member {
         Ok(())
     }
 
-    /// Fetches the next batch. Returns an empty one if the request fails or takes longer than `lives`.
-    async fn next(&mut self, max: u64, lives: Duration) -> Result<Vec<Item>> {
+    /// Fetches the next batch. Returns an empty one if the request fails or takes longer than `lifetime`.
+    async fn next(&mut self, max: u64, lifetime: Duration) -> Result<Vec<Item>> {
         let node = self.client.node();
         let (entry, value) = (Entry::of(GROUP, node), Some(json!(VISIBILITY_MS)));
         self.client
@@ -104,7 +104,7 @@ impl Member {
         let asking = self
             .client
             .settle(node, Call::post(format!("{PATH}/next"), &wanted), WAIT, ATTEMPT);
-        let reply = tokio::time::timeout(lives, asking).await;
+        let reply = tokio::time::timeout(lifetime, asking).await;
         match reply.unwrap_or_else(|_| Ok(Reply::Unknown("the member died".to_owned())))? {
             Reply::Decided(answer) => {
                 let batch = items(&answer).with_context(|| format!("next is answered with {answer}"))?;

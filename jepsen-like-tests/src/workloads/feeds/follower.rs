@@ -16,7 +16,7 @@ use crate::workloads::asking::{ATTEMPT, Client, Reply, well};
 /// The maximum number of events read from one connection.
 const EVENTS_MAX: usize = 60;
 /// How long a stream may be silent before the client closes it, because its node may be paused.
-const QUIET: Duration = Duration::from_secs(2);
+const SILENCE_MAX: Duration = Duration::from_secs(2);
 /// How long one request waits for an event.
 const WAIT: Duration = Duration::from_millis(500);
 
@@ -30,7 +30,7 @@ pub(super) struct Follower {
 }
 
 /// The events from one connection or poll, and whether the position has expired.
-struct Came {
+struct Received {
     events: Vec<Told>,
     is_expired: bool,
 }
@@ -49,7 +49,7 @@ impl Follower {
         while !self.client.is_stopping() {
             let node = self.client.node();
             let Some(position) = self.position.clone() else {
-                if !self.look(node).await? {
+                if !self.fetch_overview(node).await? {
                     self.client.back_off().await;
                 }
                 continue;
@@ -60,12 +60,12 @@ impl Follower {
                 _ => position,
             };
             self.client.record(Kind::Invoke, READ, Entry::of(&self.user, node));
-            let came = match self.client.dice.random_bool(0.7) {
+            let received = match self.client.dice.random_bool(0.7) {
                 true => self.stream(node, &position).await?,
                 false => self.sync(node, &position).await?,
             };
-            match came {
-                Ok(came) => self.took(node, came),
+            match received {
+                Ok(received) => self.record_received(node, received),
                 Err(error) => {
                     self.client.record_failure(READ, &self.user, Reply::NotApplied(error));
                     self.client.back_off().await;
@@ -75,11 +75,11 @@ impl Follower {
         Ok(())
     }
 
-    fn took(&mut self, node: u64, came: Came) {
-        if came.is_expired {
+    fn record_received(&mut self, node: u64, received: Received) {
+        if received.is_expired {
             self.position = None;
         }
-        let value = Some(json!(came.events));
+        let value = Some(json!(received.events));
         self.client.record(
             Kind::Ok,
             READ,
@@ -91,7 +91,7 @@ impl Follower {
     }
 
     /// Fetches the overview, whose position the feed continues from. Returns `false` if the request failed.
-    async fn look(&mut self, node: u64) -> Result<bool> {
+    async fn fetch_overview(&mut self, node: u64) -> Result<bool> {
         self.client.record(Kind::Invoke, LOOK, Entry::of(&self.user, node));
         match self
             .client
@@ -120,7 +120,7 @@ impl Follower {
         }
     }
 
-    async fn stream(&mut self, node: u64, position: &str) -> Result<Result<Came, String>> {
+    async fn stream(&mut self, node: u64, position: &str) -> Result<Result<Received, String>> {
         let call = Call::get(format!("/v1/stream?position={position}")).as_user(&self.user);
         let cluster = self.client.stage.cluster.clone();
         let url = cluster.url(node);
@@ -141,40 +141,40 @@ impl Follower {
         let events_max = self.client.dice.random_range(1..=EVENTS_MAX);
         let mut events = Vec::new();
         while events.len() < events_max && !self.client.is_stopping() {
-            let event = match stream.next(QUIET).await {
+            let event = match stream.next(SILENCE_MAX).await {
                 Ok(Some(event)) => event,
                 // Stop if the node ends the stream, is gone, or stays silent.
                 Ok(None) => break,
-                Err(error) if is_cut(&error) => break,
+                Err(error) if is_disconnect(&error) => break,
                 Err(error) => return Err(error),
             };
             let is_expired = event.name == "expired";
             let Event { name, id, data } = event;
             if is_expired || name == "slow_consumer" {
-                return Ok(Ok(Came { events, is_expired }));
+                return Ok(Ok(Received { events, is_expired }));
             }
             let position = id.with_context(|| format!("{name} has no position: {data}"))?;
-            events.push(told(name, data)?);
-            self.goes_on_at(position);
+            events.push(parse_event(name, data)?);
+            self.advance_to(position);
         }
-        Ok(Ok(Came {
+        Ok(Ok(Received {
             events,
             is_expired: false,
         }))
     }
 
-    fn goes_on_at(&mut self, position: String) {
+    fn advance_to(&mut self, position: String) {
         self.earlier.push(position.clone());
         self.position = Some(position);
     }
 
-    async fn sync(&mut self, node: u64, position: &str) -> Result<Result<Came, String>> {
+    async fn sync(&mut self, node: u64, position: &str) -> Result<Result<Received, String>> {
         let wait_ms = WAIT.as_millis();
         let call = Call::get(format!("/v1/sync?position={position}&wait_ms={wait_ms}")).as_user(&self.user);
         match self.client.ask_for(node, call, WAIT).await? {
             Reply::Decided(answer) if answer.status == 200 => {
-                let (events, _) = self.synced(&answer)?;
-                Ok(Ok(Came {
+                let (events, _) = self.parse_sync(&answer)?;
+                Ok(Ok(Received {
                     events,
                     is_expired: false,
                 }))
@@ -185,21 +185,21 @@ impl Follower {
     }
 
     /// Parses a sync response and advances the position. Returns the events and whether more are available.
-    fn synced(&mut self, answer: &Answer) -> Result<(Vec<Told>, bool)> {
+    fn parse_sync(&mut self, answer: &Answer) -> Result<(Vec<Told>, bool)> {
         let mut json = answer.json()?;
         let mut events = Vec::new();
         self.earlier.clear();
         for event in take::<Vec<Value>>(&mut json, "events")? {
             let mut event = event;
             let (name, position) = (take(&mut event, "event")?, take(&mut event, "position")?);
-            events.push(told(name, take(&mut event, "data")?)?);
-            self.goes_on_at(position);
+            events.push(parse_event(name, take(&mut event, "data")?)?);
+            self.advance_to(position);
         }
         self.position = Some(take(&mut json, "position")?);
         Ok((events, take(&mut json, "more")?))
     }
 
-    fn refused(&mut self, node: u64, refused: &Answer) -> Result<Result<Came, String>> {
+    fn refused(&mut self, node: u64, refused: &Answer) -> Result<Result<Received, String>> {
         ensure!(
             matches!(refused.status, 410 | 429 | 503),
             "node {node} refuses the feed of {}: {refused}",
@@ -214,17 +214,17 @@ impl Follower {
     /// Reads the feed up to `end` from a healthy node, and then records that node's overview.
     pub(super) async fn come_to(&mut self, node: u64, end: &str) -> Result<()> {
         while self.position.is_none() {
-            self.look(node).await?;
+            self.fetch_overview(node).await?;
         }
         loop {
             let position = self.position.clone().context("the overview sets a position")?;
             let call = Call::get(format!("/v1/sync?position={position}")).as_user(&self.user);
             self.client.record(Kind::Invoke, READ, Entry::of(&self.user, node));
             let answer = well(&self.client.stage, node, call.min_position(end), 200).await?;
-            let (events, more) = self.synced(&answer)?;
-            self.took(
+            let (events, more) = self.parse_sync(&answer)?;
+            self.record_received(
                 node,
-                Came {
+                Received {
                     events,
                     is_expired: false,
                 },
@@ -260,12 +260,12 @@ fn overview(answer: &Answer) -> Result<(Vec<Told>, String)> {
     Ok((take(&mut json, "rooms")?, take(&mut json, "position")?))
 }
 
-fn told(event: String, data: Value) -> Result<Told> {
-    let told: Told = serde_json::from_value(data.clone()).with_context(|| format!("{event}: {data}"))?;
-    Ok(Told { event, ..told })
+fn parse_event(event: String, data: Value) -> Result<Told> {
+    let parsed: Told = serde_json::from_value(data.clone()).with_context(|| format!("{event}: {data}"))?;
+    Ok(Told { event, ..parsed })
 }
 
 /// Returns whether the error is a broken or silent connection, rather than malformed data.
-fn is_cut(error: &anyhow::Error) -> bool {
+fn is_disconnect(error: &anyhow::Error) -> bool {
     error.chain().any(|cause| cause.is::<reqwest::Error>()) || error.to_string().starts_with("no event within")
 }

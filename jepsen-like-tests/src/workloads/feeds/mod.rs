@@ -31,10 +31,10 @@ const DRAIN_PAGE: u64 = 500;
 #[derive(Debug, Default)]
 pub struct Feeds {
     /// The position at which each follower stopped. The drain resumes from there.
-    places: Arc<Places>,
+    positions: Arc<Positions>,
 }
 
-type Places = Mutex<BTreeMap<u64, Option<String>>>;
+type Positions = Mutex<BTreeMap<u64, Option<String>>>;
 
 /// The highest seq of each room that any client has seen.
 type Seqs = Arc<[AtomicU64]>;
@@ -74,12 +74,12 @@ impl Workload for Feeds {
         for number in 0..USERS {
             let person = Client::new(stage, "feed-person", number);
             clients.push(Box::pin(people::live(person, user(number), seqs.clone())));
-            let (places, client) = (self.places.clone(), Client::new(stage, "feed-reader", number));
+            let (positions, client) = (self.positions.clone(), Client::new(stage, "feed-reader", number));
             clients.push(Box::pin(async move {
                 let mut follower = Follower::new(client, user(number), None);
                 follower.follow().await?;
-                let mut places = places.lock().expect("no holder of this lock panics");
-                places.insert(number, follower.position);
+                let mut positions = positions.lock().expect("no holder of this lock panics");
+                positions.insert(number, follower.position);
                 Ok(())
             }));
         }
@@ -101,12 +101,12 @@ impl Workload for Feeds {
             .await?;
         }
         for (number, node) in (0..USERS).zip(nodes.iter().copied().cycle()) {
-            let place = {
-                let mut places = self.places.lock().expect("no holder of this lock panics");
-                places.remove(&number).flatten()
+            let resume_from = {
+                let mut positions = self.positions.lock().expect("no holder of this lock panics");
+                positions.remove(&number).flatten()
             };
             let client = Client::new(stage, "feed-last", number);
-            let mut follower = Follower::new(client, user(number), place);
+            let mut follower = Follower::new(client, user(number), resume_from);
             follower.come_to(node, &position).await?;
         }
         Ok(())

@@ -17,7 +17,7 @@ use crate::workloads::asking::{ATTEMPT, Client, Reply};
 
 const THINK: Duration = Duration::from_millis(300);
 /// The maximum length of a ban, and the maximum pause between two bans.
-const BANNED: Duration = Duration::from_secs(1);
+const BAN_DURATION_MAX: Duration = Duration::from_secs(1);
 /// The number of a user's most recent messages from which the target of an edit is picked.
 const RECENT: usize = 10;
 
@@ -111,7 +111,7 @@ async fn read(client: &mut Client, node: u64, room: &str, me: &str, seq: u64) ->
 /// the user was certainly banned.
 pub(super) async fn ban(mut client: Client) -> Result<()> {
     while !client.is_stopping() {
-        client.pause(BANNED).await;
+        client.pause(BAN_DURATION_MAX).await;
         let (user, room) = (
             user(client.dice.random_range(0..USERS)),
             room(client.dice.random_range(0..ROOMS)),
@@ -130,9 +130,9 @@ pub(super) async fn ban(mut client: Client) -> Result<()> {
         let banned = ask(&mut client, Call::put(&path, &json!({ "reason": "a test" }))).await?;
         let revs = match &banned {
             Reply::Decided(answer) if answer.status == 204 => {
-                let from = say(&mut client, &room).await?;
-                client.pause(BANNED).await;
-                from.zip(say(&mut client, &room).await?)
+                let from = send_marker(&mut client, &room).await?;
+                client.pause(BAN_DURATION_MAX).await;
+                from.zip(send_marker(&mut client, &room).await?)
             }
             _ => None,
         };
@@ -165,7 +165,7 @@ async fn ask(client: &mut Client, call: Call) -> Result<Reply> {
 }
 
 /// Sends a message as the owner and returns its rev, or `None` if it was not acknowledged.
-async fn say(client: &mut Client, room: &str) -> Result<Option<u64>> {
+async fn send_marker(client: &mut Client, room: &str) -> Result<Option<u64>> {
     let text = client.fresh();
     match ask(client, Call::post(messages(room), &json!({ "text": text }))).await? {
         Reply::Decided(answer) if answer.status == 201 => Ok(Some(number_in(&answer, "rev")?)),

@@ -18,7 +18,7 @@ use crate::workloads::asking::{ATTEMPT, Client, Reply};
 /// The maximum pause between two attempts of a contender, and between two reads of the observer.
 const THINK: Duration = Duration::from_millis(60);
 /// The probability that a waiting acquire is cancelled, which happens within `CANCEL_AFTER`.
-const CANCELLED: f64 = 0.15;
+const CANCEL_PROBABILITY: f64 = 0.15;
 const CANCEL_AFTER: Duration = Duration::from_millis(600);
 
 pub(super) struct Contender {
@@ -71,7 +71,7 @@ impl Contender {
         );
         let wait = Duration::from_millis(asked.wait_ms);
         let call = Call::put(lock_path(lock), &json!(asked));
-        let reply = if asked.wait_ms > 0 && self.client.dice.random_bool(CANCELLED) {
+        let reply = if asked.wait_ms > 0 && self.client.dice.random_bool(CANCEL_PROBABILITY) {
             let cancel = CANCEL_AFTER.mul_f64(self.client.dice.random_range(0.0..1.0));
             // Dropping the request closes its connection.
             match tokio::time::timeout(cancel, self.client.ask_for(node, call, wait)).await {
@@ -119,7 +119,7 @@ pub(super) async fn look_on(mut client: Client, manners: Manners) -> Result<()> 
         client.record(Kind::Invoke, LOOK, entry.clone());
         match client.ask(node, Call::get(lock_path(&lock))).await? {
             Reply::Decided(answer) if answer.status == 200 => {
-                let value = Some(json!(seen(&answer.json()?)?));
+                let value = Some(json!(parse_lock(&answer.json()?)?));
                 client.record(Kind::Ok, LOOK, Entry { value, ..entry });
             }
             // No client has requested this lock yet.
@@ -137,7 +137,7 @@ pub(super) async fn look_on(mut client: Client, manners: Manners) -> Result<()> 
     Ok(())
 }
 
-fn seen(shown: &Value) -> Result<Seen> {
+fn parse_lock(shown: &Value) -> Result<Seen> {
     let owner = |of: &Value| of.get("owner").and_then(Value::as_str).map(str::to_owned);
     let list = |field: &str| {
         shown

@@ -17,9 +17,9 @@ use crate::http::{Answer, Call, encoded};
 use crate::workloads::asking::{ATTEMPT, Client, Reply};
 
 /// The maximum number of actions while holding a lock.
-const DEEDS_MAX: u64 = 4;
+const ACTIONS_MAX: u64 = 4;
 /// The probability that a lock is left to expire instead of being released.
-const ABANDONED: f64 = 0.25;
+const ABANDON_PROBABILITY: f64 = 0.25;
 /// The length of a long pause, as a multiple of the ttl.
 const LONG_PAUSE: f64 = 1.6;
 
@@ -34,28 +34,28 @@ pub(super) struct Hold<'a> {
 
 /// Whether the holder may continue after an action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Goes {
-    On,
+enum Next {
+    Continue,
     /// The holder must stop writing, because an earlier request with an unknown outcome may still take effect.
-    Back,
+    Release,
     Lost,
 }
 
 impl Hold<'_> {
     pub(super) async fn work(mut self) -> Result<()> {
-        let deeds = self.client.dice.random_range(1..=DEEDS_MAX);
-        let mut goes = Goes::On;
-        for _ in 0..deeds {
-            goes = match self.client.dice.random_range(0..10) {
+        let actions = self.client.dice.random_range(1..=ACTIONS_MAX);
+        let mut next = Next::Continue;
+        for _ in 0..actions {
+            next = match self.client.dice.random_range(0..10) {
                 0..3 => self.renew().await?,
                 3..5 => self.write_to_fence(),
                 _ => self.add().await?,
             };
-            if goes != Goes::On {
+            if next != Next::Continue {
                 break;
             }
         }
-        if goes != Goes::Lost && !self.client.dice.random_bool(ABANDONED) {
+        if next != Next::Lost && !self.client.dice.random_bool(ABANDON_PROBABILITY) {
             self.release().await?;
         }
         Ok(())
@@ -69,7 +69,7 @@ impl Hold<'_> {
         }
     }
 
-    async fn renew(&mut self) -> Result<Goes> {
+    async fn renew(&mut self) -> Result<Next> {
         let (node, token) = (self.client.node(), self.token);
         // Without a ttl, the lock is renewed with its previous ttl.
         let ttl_ms = self
@@ -102,7 +102,7 @@ impl Hold<'_> {
     }
 
     /// Reads the counter, and sets it to one more.
-    async fn add(&mut self) -> Result<Goes> {
+    async fn add(&mut self) -> Result<Next> {
         let (node, token, is_fenced) = (self.client.node(), self.token, self.manners.is_fenced);
         let counter = counter(self.lock);
         let lock = self.lock.to_owned();
@@ -115,7 +115,7 @@ impl Hold<'_> {
             // Only the read failed, so nothing was written.
             Reply::NotApplied(error) | Reply::Unknown(error) => {
                 self.client.record_failure(ADD, &counter, Reply::NotApplied(error));
-                return Ok(Goes::On);
+                return Ok(Next::Continue);
             }
         };
         let from = counted(&read)?;
@@ -138,7 +138,7 @@ impl Hold<'_> {
         })
     }
 
-    fn write_to_fence(&mut self) -> Goes {
+    fn write_to_fence(&mut self) -> Next {
         let token = self.token;
         let entry = Entry {
             key: Some(self.lock.to_owned()),
@@ -150,7 +150,7 @@ impl Hold<'_> {
         let seq = self.fence.write(self.lock, token);
         let kind = if seq.is_some() { Kind::Ok } else { Kind::Fail };
         self.client.record(kind, FENCE, Entry { seq, ..entry });
-        if seq.is_some() { Goes::On } else { Goes::Lost }
+        if seq.is_some() { Next::Continue } else { Next::Lost }
     }
 
     /// Records the completion of an operation, and returns whether the holder may continue.
@@ -161,28 +161,28 @@ impl Hold<'_> {
         reply: Reply,
         status: u16,
         done: impl FnOnce(&Answer) -> Result<(Option<Value>, Option<u64>)>,
-    ) -> Result<Goes> {
+    ) -> Result<Next> {
         match reply {
             Reply::Decided(answer) if answer.status == status => {
                 let (value, rev) = done(&answer)?;
                 self.client.record(Kind::Ok, f, Entry { value, rev, ..entry });
-                Ok(Goes::On)
+                Ok(Next::Continue)
             }
             Reply::Decided(answer) if answer.status == 412 && answer.code() == "lock_lost" => {
                 let (value, error) = (Some(json!(LOST)), Some(answer.to_string()));
                 self.client.record(Kind::Fail, f, Entry { value, error, ..entry });
-                Ok(Goes::Lost)
+                Ok(Next::Lost)
             }
             Reply::Decided(answer) => bail!("{f}: {answer}"),
             reply => {
-                let goes = if matches!(reply, Reply::Unknown(_)) {
-                    Goes::Back
+                let next = if matches!(reply, Reply::Unknown(_)) {
+                    Next::Release
                 } else {
-                    Goes::On
+                    Next::Continue
                 };
                 self.client
                     .record_failure(f, entry.key.as_deref().unwrap_or_default(), reply);
-                Ok(goes)
+                Ok(next)
             }
         }
     }
