@@ -27,13 +27,13 @@ impl Disk {
     }
 
     /// Returns the disk as a restarted process finds it: all synced writes, and a random prefix of the unsynced ones.
-    pub(crate) fn after_crash(&self, dice: &mut ChaCha8Rng) -> Self {
-        let kept = |all: usize, dice: &mut ChaCha8Rng| match dice.random_bool(0.5) {
+    pub(crate) fn after_crash(&self, rng: &mut ChaCha8Rng) -> Self {
+        let kept = |all: usize, rng: &mut ChaCha8Rng| match rng.random_bool(0.5) {
             true => 0,
-            false => dice.random_range(0..=all),
+            false => rng.random_range(0..=all),
         };
-        let log_kept = kept(self.log.waiting(), dice);
-        let state_kept = kept(self.state.unsynced(), dice);
+        let log_kept = kept(self.log.waiting(), rng);
+        let state_kept = kept(self.state.unsynced(), rng);
         Self {
             log: self.log.crash_keeping(log_kept),
             state: self.state.crash_keeping(state_kept),
@@ -79,10 +79,10 @@ impl Speed {
 }
 
 /// Syncs the log at random intervals for as long as the node runs.
-pub(crate) async fn keep_syncing(log: MemoryLog, speed: Arc<Speed>, mut dice: ChaCha8Rng) {
+pub(crate) async fn keep_syncing(log: MemoryLog, speed: Arc<Speed>, mut rng: ChaCha8Rng) {
     loop {
         let max = speed.sync_ms_max.load(Ordering::Relaxed);
-        tokio::time::sleep(Duration::from_millis(dice.random_range(1..=max))).await;
+        tokio::time::sleep(Duration::from_millis(rng.random_range(1..=max))).await;
         if log.waiting() > 0 {
             log.flush();
         }

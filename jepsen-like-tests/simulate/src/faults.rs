@@ -127,46 +127,46 @@ pub(crate) struct Drawn {
     pub(crate) pause: Duration,
 }
 
-pub(crate) fn draw(dice: &mut ChaCha8Rng, situation: &Situation) -> Drawn {
-    let fault = draw_fault(dice, situation);
+pub(crate) fn draw(rng: &mut ChaCha8Rng, situation: &Situation) -> Drawn {
+    let fault = draw_fault(rng, situation);
     // Most faults are short, and a few are long.
-    let longest = LASTS_MS.start.max(LASTS_MS.end >> dice.random_range(0..5));
+    let longest = LASTS_MS.start.max(LASTS_MS.end >> rng.random_range(0..5));
     Drawn {
         fault,
-        lasts: Duration::from_millis(dice.random_range(LASTS_MS.start..=longest)),
-        pause: Duration::from_millis(dice.random_range(PAUSE_MS)),
+        lasts: Duration::from_millis(rng.random_range(LASTS_MS.start..=longest)),
+        pause: Duration::from_millis(rng.random_range(PAUSE_MS)),
     }
 }
 
-fn draw_fault(dice: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
+fn draw_fault(rng: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
     let running: Vec<u64> = situation.running.iter().copied().collect();
     let members: Vec<u64> = situation.members.iter().copied().collect();
-    let any = *running.choose(dice)?;
+    let any = *running.choose(rng)?;
     // Prefer the leader, because faults there have the most effect.
-    let node = situation.leader.filter(|_| dice.random_bool(0.4)).unwrap_or(any);
-    let several = |dice: &mut ChaCha8Rng| {
+    let node = situation.leader.filter(|_| rng.random_bool(0.4)).unwrap_or(any);
+    let several = |rng: &mut ChaCha8Rng| {
         let mut nodes = running.clone();
-        nodes.shuffle(dice);
-        let all = dice.random_bool(0.5);
+        nodes.shuffle(rng);
+        let all = rng.random_bool(0.5);
         nodes.truncate(if all { nodes.len() } else { nodes.len().div_ceil(2) });
         nodes
     };
-    Some(match dice.random_range(0..100) {
+    Some(match rng.random_range(0..100) {
         0..16 => Fault::Crash { nodes: vec![node] },
-        16..20 => Fault::Crash { nodes: several(dice) },
+        16..20 => Fault::Crash { nodes: several(rng) },
         20..28 => Fault::PowerLoss { nodes: vec![node] },
-        28..32 => Fault::PowerLoss { nodes: several(dice) },
-        32..52 => partition(dice, situation, &members, node)?,
+        28..32 => Fault::PowerLoss { nodes: several(rng) },
+        32..52 => partition(rng, situation, &members, node)?,
         52..58 => Fault::SlowDisk {
             node,
-            sync_ms_max: dice.random_range(SLOW_SYNC_MS),
+            sync_ms_max: rng.random_range(SLOW_SYNC_MS),
         },
         58..62 => Fault::SlowNetwork {
-            latency_ms_max: dice.random_range(SLOW_LATENCY_MS),
+            latency_ms_max: rng.random_range(SLOW_LATENCY_MS),
         },
         62..68 => Fault::ClockJump {
             node,
-            by_ms: dice.random_range(JUMP_MS),
+            by_ms: rng.random_range(JUMP_MS),
         },
         68..73 if situation.running.contains(&node) => Fault::CopyDisk { node },
         73..84 => Fault::Snapshot { node },
@@ -178,16 +178,16 @@ fn draw_fault(dice: &mut ChaCha8Rng, situation: &Situation) -> Option<Fault> {
     })
 }
 
-fn partition(dice: &mut ChaCha8Rng, situation: &Situation, members: &[u64], node: u64) -> Option<Fault> {
-    let cut = *[Cut::Hold, Cut::Drop, Cut::OneWay].choose(dice)?;
+fn partition(rng: &mut ChaCha8Rng, situation: &Situation, members: &[u64], node: u64) -> Option<Fault> {
+    let cut = *[Cut::Hold, Cut::Drop, Cut::OneWay].choose(rng)?;
     let mut others: Vec<u64> = members.iter().copied().filter(|other| *other != node).collect();
-    others.shuffle(dice);
-    let (one, other) = match dice.random_range(0..3) {
+    others.shuffle(rng);
+    let (one, other) = match rng.random_range(0..3) {
         // Cut a single link. The other nodes still reach both of its ends.
         0 => (vec![node], others.into_iter().take(1).collect()),
         1 => (vec![node], others),
         _ => {
-            let with = dice.random_range(0..=others.len() / 2);
+            let with = rng.random_range(0..=others.len() / 2);
             let rest = others.split_off(with);
             ([vec![node], others].concat(), rest)
         }

@@ -144,19 +144,19 @@ impl Node {
     /// Runs the node's process. Called at every start and restart.
     pub(crate) async fn run(self: Arc<Self>) -> turmoil::Result {
         let run = self.runs.fetch_add(1, Ordering::Relaxed);
-        let mut dice = ChaCha8Rng::seed_from_u64(self.seed ^ (self.id << 32) ^ (run << 40));
+        let mut rng = ChaCha8Rng::seed_from_u64(self.seed ^ (self.id << 32) ^ (run << 40));
         let dir = NodeDir::open(&self.dir, self.id)?;
         let copy = lock(&self.copy).take();
         let is_on_copy = copy.is_some();
         let disk = copy.unwrap_or_else(|| {
             let mut disk = lock(&self.disk);
             if run > 0 {
-                *disk = disk.after_crash(&mut dice);
+                *disk = disk.after_crash(&mut rng);
             }
             disk.clone()
         });
         disk.check(&dir)?;
-        let syncing = keep_syncing(disk.log.clone(), self.speed.clone(), ChaCha8Rng::from_rng(&mut dice));
+        let syncing = keep_syncing(disk.log.clone(), self.speed.clone(), ChaCha8Rng::from_rng(&mut rng));
         tokio::spawn(syncing);
         let core = self.start(&dir, &disk, run).await?;
         if is_on_copy {
@@ -166,11 +166,11 @@ impl Node {
         let (orders, mut given) = mpsc::unbounded_channel();
         *lock(&self.orders) = Some(orders);
         for number in 0..CLIENTS {
-            let dice = ChaCha8Rng::from_rng(&mut dice);
-            tokio::spawn(clients::work(self.stage.clone(), core.clone(), dice, number));
+            let rng = ChaCha8Rng::from_rng(&mut rng);
+            tokio::spawn(clients::work(self.stage.clone(), core.clone(), rng, number));
         }
         while let Some(order) = given.recv().await {
-            tokio::spawn(carry_out(core.clone(), order));
+            tokio::spawn(execute(core.clone(), order));
         }
         // Not reached while the node runs, because `self.orders` holds the sender. So `dir` stays open.
         let _dir = dir;
@@ -269,7 +269,7 @@ pub(crate) fn member(id: u64) -> InitialMember {
     }
 }
 
-async fn carry_out(core: Core, order: Order) {
+async fn execute(core: Core, order: Order) {
     let deadline = (tokio::time::Instant::now() + ORDER_TIMEOUT).into_std();
     let done = match order {
         Order::Snapshot => core.take_snapshot().await,

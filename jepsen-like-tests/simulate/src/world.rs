@@ -35,11 +35,11 @@ const BEGIN: Duration = Duration::from_secs(2);
 /// The time limit for each stage of recovery after the last fault, including elections and snapshots.
 const CONVERGE_WITHIN: Duration = Duration::from_secs(60);
 /// How long an idle cluster is watched for needless elections.
-const REST: Duration = Duration::from_secs(4);
+const IDLE_TIME: Duration = Duration::from_secs(4);
 /// The number of writes that must commit after all faults are healed.
 const WRITES_AFTER: u64 = 20;
 /// The interval at which the simulated operator repeats a membership change that has not taken effect.
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 /// Long enough for any simulation.
 const DURATION_MAX: Duration = Duration::from_secs(1 << 20);
 
@@ -56,7 +56,7 @@ pub fn run(seed: u64, settings: Settings) -> Outcome {
     seed_this_thread(seed);
     align_task_ids();
     let mut world = World::new(seed, settings);
-    let ended = catch_unwind(AssertUnwindSafe(|| world.live()));
+    let ended = catch_unwind(AssertUnwindSafe(|| world.simulate()));
     let violation = match ended {
         Ok(Ok(())) => None,
         Ok(Err(violation)) => Some(violation),
@@ -65,7 +65,7 @@ pub fn run(seed: u64, settings: Settings) -> Outcome {
     if violation.is_some() {
         world.count();
         world.describe_nodes();
-        world.write_down();
+        world.trace_history();
     }
     let World { trace, counts, .. } = world;
     Outcome {
@@ -105,12 +105,12 @@ type Violation = (String, String);
 /// A scheduled action, usually the end of a fault.
 enum Due {
     Restart(u64),
-    Mend {
+    Repair {
         cut: Cut,
         one: Vec<u64>,
         other: Vec<u64>,
     },
-    AskForWanted,
+    RequestPendingAdd,
     PutBack {
         node: u64,
         copy: Disk,
@@ -132,7 +132,7 @@ enum Due {
 struct World {
     seed: u64,
     settings: Settings,
-    dice: ChaCha8Rng,
+    rng: ChaCha8Rng,
     sim: Sim<'static>,
     /// The start time of the current step, used as the history's clock.
     time_ns: Arc<AtomicU64>,
@@ -167,13 +167,13 @@ struct World {
 
 impl World {
     fn new(seed: u64, settings: Settings) -> Self {
-        let mut dice = ChaCha8Rng::seed_from_u64(seed);
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
         let size = settings
             .nodes
-            .unwrap_or_else(|| if dice.random_bool(0.5) { 3 } else { 5 });
+            .unwrap_or_else(|| if rng.random_bool(0.5) { 3 } else { 5 });
         let mut builder = turmoil::Builder::new();
         builder
-            .rng_seed(dice.random())
+            .rng_seed(rng.random())
             .enable_random_order()
             .simulation_duration(DURATION_MAX)
             .tick_duration(TICK)
@@ -190,7 +190,7 @@ impl World {
         let mut world = Self {
             seed,
             settings,
-            dice,
+            rng,
             sim: builder.build(),
             time_ns,
             dir: tempfile::Builder::new()
@@ -239,13 +239,13 @@ impl World {
         self.sim.host(host(id), move || node.clone().run());
     }
 
-    fn live(&mut self) -> Result<(), Violation> {
+    fn simulate(&mut self) -> Result<(), Violation> {
         let end = BEGIN + Duration::from_secs(self.settings.seconds);
         let mut next_fault = BEGIN;
         while self.sim.elapsed() < end {
             self.step()?;
             if self.sim.elapsed() >= next_fault && self.on_copy.is_none() {
-                next_fault = self.sim.elapsed() + self.break_something();
+                next_fault = self.sim.elapsed() + self.inject_random_fault();
             }
         }
         self.heal();
@@ -289,7 +289,7 @@ impl World {
             self.end(due);
         }
         self.await_refusal()?;
-        self.bury_the_ended()?;
+        self.handle_exits()?;
         let of_cluster = self.nodes.values().map(|node| &**node);
         let seen = match self.watch.look(of_cluster) {
             Ok(seen) => seen,
@@ -331,7 +331,7 @@ impl World {
     }
 
     /// Cleans up nodes that exited because they were removed. An exit for any other reason is a violation.
-    fn bury_the_ended(&mut self) -> Result<(), Violation> {
+    fn handle_exits(&mut self) -> Result<(), Violation> {
         for node in self.nodes.values() {
             let Some(reason) = node.take_ended() else { continue };
             if !self.running.contains(&node.id) {
@@ -356,7 +356,7 @@ impl World {
     }
 
     /// Injects a random fault, if the chosen one is possible. Returns the pause until the next fault.
-    fn break_something(&mut self) -> Duration {
+    fn inject_random_fault(&mut self) -> Duration {
         let members = self.members();
         let situation = Situation {
             running: self.running.intersection(&members).copied().collect(),
@@ -366,11 +366,11 @@ impl World {
             broken: self.broken.clone(),
             leader: self.leader(),
         };
-        let Drawn { fault, lasts, pause } = draw(&mut self.dice, &situation);
+        let Drawn { fault, lasts, pause } = draw(&mut self.rng, &situation);
         if let Some(fault) = fault {
             let _ = writeln!(self.trace, "{:?} {fault} for {lasts:?}", self.sim.elapsed());
             *self.counts.faults.entry(fault.kind()).or_default() += 1;
-            self.make(fault, lasts);
+            self.inject(fault, lasts);
         }
         pause
     }
@@ -385,7 +385,7 @@ impl World {
         leader.or_else(|| self.nodes.values().find_map(of)).unwrap_or_default()
     }
 
-    fn make(&mut self, fault: Fault, lasts: Duration) {
+    fn inject(&mut self, fault: Fault, lasts: Duration) {
         match fault {
             Fault::Crash { nodes } => nodes.iter().for_each(|id| self.crash(*id, Some(lasts))),
             Fault::PowerLoss { nodes } => {
@@ -395,11 +395,11 @@ impl World {
                         .nodes
                         .keys()
                         .copied()
-                        .filter(|other| self.is_whole(id, *other))
+                        .filter(|other| self.link_works(id, *other))
                         .collect();
                     self.cut(Cut::Drop, &[id], &others);
                     self.crash(id, Some(lasts));
-                    self.mend(Cut::Drop, &[id], &others);
+                    self.repair(Cut::Drop, &[id], &others);
                 }
             }
             Fault::Partition { cut, one, other } => {
@@ -407,7 +407,7 @@ impl World {
                 for (a, b) in pairs(&one, &other) {
                     self.broken.insert(link(a, b), cut);
                 }
-                self.later(lasts, Due::Mend { cut, one, other });
+                self.later(lasts, Due::Repair { cut, one, other });
             }
             Fault::SlowDisk { node, sync_ms_max } => {
                 self.nodes[&node].speed.set(sync_ms_max);
@@ -451,11 +451,11 @@ impl World {
         listed.push(id);
         self.add_host(id, &listed);
         self.wanted = Some((id, replaces));
-        self.ask_for_wanted();
+        self.request_pending_add();
     }
 
     /// Asks the leader for the pending membership change, and schedules retries until it has taken effect.
-    fn ask_for_wanted(&mut self) {
+    fn request_pending_add(&mut self) {
         let Some((id, replaces)) = self.wanted else { return };
         if let Some(leader) = self.leader() {
             let members = self.members();
@@ -465,7 +465,7 @@ impl World {
             }
             self.nodes[&leader].order(Order::Add { id, replaces });
         }
-        self.later(ASK_AGAIN_AFTER, Due::AskForWanted);
+        self.later(RETRY_INTERVAL, Due::RequestPendingAdd);
     }
 
     fn crash(&mut self, id: u64, restart_after: Option<Duration>) {
@@ -491,14 +491,14 @@ impl World {
                     self.sim.bounce(host(id));
                 }
             }
-            Due::Mend { cut, one, other } => {
-                self.mend(cut, &one, &other);
+            Due::Repair { cut, one, other } => {
+                self.repair(cut, &one, &other);
                 for (a, b) in pairs(&one, &other) {
                     self.broken.remove(&link(a, b));
                 }
             }
             Due::PutBack { node, copy } => self.put_back(node, copy),
-            Due::AskForWanted => self.ask_for_wanted(),
+            Due::RequestPendingAdd => self.request_pending_add(),
             Due::HealDisk { node, fault } => {
                 if self.slow_disks.get(&node) == Some(&fault) {
                     self.nodes[&node].speed.set(SYNC_MS_MAX);
@@ -533,7 +533,7 @@ impl World {
         }
     }
 
-    fn mend(&self, cut: Cut, one: &[u64], other: &[u64]) {
+    fn repair(&self, cut: Cut, one: &[u64], other: &[u64]) {
         for (a, b) in pairs(one, other).map(|(a, b)| (host(a), host(b))) {
             match cut {
                 Cut::Hold => self.sim.release(a, b),
@@ -544,7 +544,7 @@ impl World {
     }
 
     /// Returns whether `a` and `b` are different nodes with a working link.
-    fn is_whole(&self, a: u64, b: u64) -> bool {
+    fn link_works(&self, a: u64, b: u64) -> bool {
         a != b && !self.broken.contains_key(&link(a, b))
     }
 
@@ -567,18 +567,18 @@ impl World {
         self.until("the pending membership change is complete", |world| {
             world.wanted.is_none()
         })?;
-        self.until("all voters have applied the same entries", Self::are_level)?;
+        self.until("all voters have applied the same entries", Self::all_caught_up)?;
         if round_trip_ms(self.seed) > 0 {
-            self.rest()?;
+            self.check_idle()?;
             // The leader has appended tick commands in the meantime.
-            self.until("all voters have caught up again", Self::are_level)?;
+            self.until("all voters have caught up again", Self::all_caught_up)?;
         }
         Ok(())
     }
 
     /// Checks that an idle cluster does not elect a new leader.
-    fn rest(&mut self) -> Result<(), Violation> {
-        let (leaders, end) = (self.leaders.clone(), self.sim.elapsed() + REST);
+    fn check_idle(&mut self) -> Result<(), Violation> {
+        let (leaders, end) = (self.leaders.clone(), self.sim.elapsed() + IDLE_TIME);
         while self.sim.elapsed() < end {
             self.step()?;
         }
@@ -599,7 +599,7 @@ impl World {
         Ok(())
     }
 
-    fn are_level(&self) -> bool {
+    fn all_caught_up(&self) -> bool {
         let Some(leader) = self.leader() else { return false };
         let Some(core) = self.nodes[&leader].core() else {
             return false;
@@ -623,7 +623,7 @@ impl World {
             hashes.insert(*id, state.state_hash().map_err(|error| split(error.to_string()))?);
             self.drain(*id, &state);
         }
-        let events = self.write_down();
+        let events = self.trace_history();
         let _ = writeln!(self.trace, "{hashes:x?}\n{}", self.counts);
         if hashes.values().any(|hash| Some(hash) != hashes.values().next()) {
             return Err(("state hashes".to_owned(), format!("{hashes:x?}")));
@@ -642,7 +642,7 @@ impl World {
         Ok(())
     }
 
-    fn write_down(&mut self) -> Vec<Event> {
+    fn trace_history(&mut self) -> Vec<Event> {
         let events = self.stage.history.events();
         for event in &events {
             let line = serde_json::to_string(event).expect("an event has string keys only");

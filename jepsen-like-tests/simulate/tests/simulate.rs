@@ -56,7 +56,7 @@ fn the_same_seed_is_the_same_run_byte_for_byte() {
 
 /// The simulation must not reimplement Raft or the state machine, or it would prove nothing about the product.
 #[test]
-fn nothing_of_raft_or_of_the_rules_is_defined_here() {
+fn the_simulation_does_not_reimplement_raft_or_the_state_machine() {
     let forbidden = [
         "RaftStateMachine",
         "RaftLogStorage",

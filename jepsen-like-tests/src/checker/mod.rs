@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_checker_needs_it_counts_also_where_there_is_none() {
+    fn required_counts_are_zero_for_an_empty_history() {
         for checker in all() {
             let verdict = Verdict::of(checker.as_ref(), &[]);
             assert!(!checker.needs().is_empty(), "{}", checker.name());
@@ -199,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn no_checker_stands_twice() {
+    fn checker_names_are_unique() {
         let names: Vec<&str> = all().iter().map(|checker| checker.name()).collect();
         for (at, name) in names.iter().enumerate() {
             assert!(!names[..at].contains(name), "{name} is listed twice");

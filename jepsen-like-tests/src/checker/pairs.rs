@@ -75,12 +75,12 @@ fn value<T: DeserializeOwned>(event: &Event) -> Result<T> {
 
 /// Returns the client operations whose `f` starts with one of the prefixes, ordered by start.
 pub fn pairs<'a>(events: &'a [Event], prefixes: &[&str]) -> Result<Vec<Pair<'a>>> {
-    let mine = |event: &&Event| prefixes.iter().any(|prefix| event.f.starts_with(prefix));
+    let is_selected = |event: &&Event| prefixes.iter().any(|prefix| event.f.starts_with(prefix));
     let mut open: BTreeMap<Process, &Event> = BTreeMap::new();
     let mut retired: BTreeSet<Process> = BTreeSet::new();
     let mut ends: Vec<Pair> = Vec::new();
     let mut before = 0;
-    for event in events.iter().filter(mine) {
+    for event in events.iter().filter(is_selected) {
         ensure!(event.time_ns >= before, "event {}: its time is before that of the previous event", event.index);
         before = event.time_ns;
         let process = event.process;
@@ -132,7 +132,7 @@ mod tests {
     use crate::checker::testing::Script;
 
     #[test]
-    fn what_is_not_mine_is_passed_over_and_the_rest_is_paired() {
+    fn only_operations_with_the_prefix_are_paired() {
         let mut script = Script::default();
         script
             .begin(1, 0, "a.read", "k")

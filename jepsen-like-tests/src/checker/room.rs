@@ -237,7 +237,7 @@ fn check_room(name: &str, room: &Room) -> Result<Verdict> {
     violations.extend(given_twice(room));
     violations.extend(torn(room, &at));
     violations.extend(misread(room, &at));
-    violations.extend(out_of_time(room, &at));
+    violations.extend(not_linearizable(room, &at));
     violations.sort();
     violations.dedup();
 
@@ -451,7 +451,7 @@ fn misread(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
 }
 
 /// An operation with its position in the room's order.
-struct Placed {
+struct Ordered {
     /// The sort key: `2 * seq` for a send, and `2 * last_seq + 1` for a read.
     place: u64,
     index: u64,
@@ -460,8 +460,8 @@ struct Placed {
 }
 
 /// Runs the sweep described in the module documentation, and returns the operations that contradict real time.
-fn out_of_time(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
-    let mut placed: Vec<Placed> = Vec::new();
+fn not_linearizable(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
+    let mut ordered: Vec<Ordered> = Vec::new();
     for send in &room.sends {
         let seq = match send.outcome {
             Outcome::Done => send.seq,
@@ -469,24 +469,24 @@ fn out_of_time(room: &Room, at: &HashMap<&str, u64>) -> Vec<Violation> {
             Outcome::Unknown => at.get(send.text).copied(),
         };
         let (index, invoke_ns, complete_ns) = (send.index, send.invoke_ns, send.complete_ns.unwrap_or(u64::MAX));
-        placed.extend(seq.map(|seq| Placed {
+        ordered.extend(seq.map(|seq| Ordered {
             place: 2 * seq,
             index,
             invoke_ns,
             complete_ns,
         }));
     }
-    placed.extend(room.reads.iter().map(|read| Placed {
+    ordered.extend(room.reads.iter().map(|read| Ordered {
         place: 2 * read.last_seq + 1,
         index: read.index,
         invoke_ns: read.invoke_ns,
         complete_ns: read.complete_ns,
     }));
-    placed.sort_by_key(|operation| (operation.place, operation.invoke_ns));
+    ordered.sort_by_key(|operation| (operation.place, operation.invoke_ns));
     let mut found = Vec::new();
     // The earliest moment for the next operation, and the event index of the operation that set it.
     let (mut moment, mut set_by) = (0, 0);
-    for operation in &placed {
+    for operation in &ordered {
         if operation.invoke_ns > moment {
             (moment, set_by) = (operation.invoke_ns, operation.index);
         }

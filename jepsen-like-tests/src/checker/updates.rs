@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_that_counts_passes_whether_or_not_the_unknown_happened() {
+    fn a_correct_counter_passes_with_or_without_the_unknown_addition() {
         for end in [3, 4] {
             assert_eq!(violations(&[0, 1, 2], end), Vec::<String>::new());
         }

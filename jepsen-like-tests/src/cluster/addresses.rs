@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_in_use_is_passed_over() {
+    fn a_block_in_use_is_not_free() {
         let block = Block::take(3).expect("a block is free");
         assert!(block.is_free(2));
         let _listening = TcpListener::bind(block.peer(2)).expect("the address is free");

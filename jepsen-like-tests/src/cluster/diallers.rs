@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 
 /// How long a lookup is retried, because a process that has just started may not be registered yet.
-const KNOWN_WITHIN: Duration = Duration::from_millis(500);
+const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The processes of the nodes that have been started.
 #[derive(Debug, Clone, Default)]
@@ -28,9 +28,9 @@ impl Diallers {
     pub(super) async fn who(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
         let diallers = self.clone();
         let found = tokio::task::spawn_blocking(move || {
-            let end = Instant::now() + KNOWN_WITHIN;
+            let end = Instant::now() + LOOKUP_TIMEOUT;
             loop {
-                match diallers.look(far, near) {
+                match diallers.find_owner(far, near) {
                     Err(_) if Instant::now() < end => std::thread::sleep(Duration::from_millis(10)),
                     found => return found,
                 }
@@ -39,7 +39,7 @@ impl Diallers {
         found.await?
     }
 
-    fn look(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
+    fn find_owner(&self, far: SocketAddr, near: SocketAddr) -> Result<u64> {
         let table = std::fs::read_to_string("/proc/net/tcp")?;
         let inode = inode_of(&table, far, near).context("no such connection")?;
         let socket = format!("socket:[{inode}]");

@@ -15,11 +15,11 @@ use super::{Cluster, KILL_TIMEOUT, Node, clocks};
 use crate::http::Call;
 
 /// The reason why a fault cannot be injected.
-type Why = String;
+type Reason = String;
 
 impl Cluster {
     /// Checks that each node has its own network namespace and disk.
-    pub fn is_isolated(&self) -> Result<(), Why> {
+    pub fn is_isolated(&self) -> Result<(), Reason> {
         match self.namespaces {
             Some(_) => Ok(()),
             None => Err("the nodes have no network namespaces and no disks of their own".to_owned()),
@@ -27,7 +27,7 @@ impl Cluster {
     }
 
     /// Checks that links between nodes can be cut.
-    pub fn has_breakable_links(&self) -> Result<(), Why> {
+    pub fn has_breakable_links(&self) -> Result<(), Reason> {
         match self.network {
             Some(_) => Ok(()),
             None => Err("the links between the nodes have no proxies".to_owned()),
@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     /// Checks that the nodes' wall clocks can be changed.
-    pub fn has_movable_clocks(&self) -> Result<(), Why> {
+    pub fn has_movable_clocks(&self) -> Result<(), Reason> {
         match (self.levers, clocks::library()) {
             (true, Some(_)) => Ok(()),
             (true, None) => Err("libfaketime is not installed (Debian package faketime)".to_owned()),
@@ -44,7 +44,7 @@ impl Cluster {
     }
 
     /// Checks that the nodes address each other by host name, so that name resolution can be broken.
-    pub fn has_named_peers(&self) -> Result<(), Why> {
+    pub fn has_named_peers(&self) -> Result<(), Reason> {
         let named = self.names.as_ref().map(drop);
         named.ok_or_else(|| "the nodes know each other by address".to_owned())
     }
@@ -55,7 +55,7 @@ impl Cluster {
     }
 
     /// Checks that the nodes' syncs can be made to fail.
-    pub fn has_failing_syncs(&self) -> Result<(), Why> {
+    pub fn has_failing_syncs(&self) -> Result<(), Reason> {
         match (self.levers, has_failing_syncs()) {
             (true, true) => Ok(()),
             (true, false) => Err("libfiu is not installed (Debian package fiu-utils)".to_owned()),

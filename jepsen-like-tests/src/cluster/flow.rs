@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep_until};
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// The maximum number of delayed chunks in each direction of a connection. At the limit, the proxy stops reading.
-const PIECES_MAX: usize = 64;
+const CHUNKS_MAX: usize = 64;
 
 /// The delay and corruption applied to a flow. The default is neither.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -99,7 +99,7 @@ impl Flow {
 
     /// Subtracts forwarded bytes from the allowance, and cuts the flow when it is used up. The default allowance is too
     /// large to run out.
-    fn passed(&self, bytes: usize) {
+    fn count_forwarded(&self, bytes: usize) {
         let bytes = bytes as u64;
         let before = self
             .allowance
@@ -112,28 +112,28 @@ impl Flow {
     }
 
     /// Applies the configured corruption to a chunk, and returns how long to delay it.
-    fn weathered(&self, piece: &mut [u8]) -> Duration {
+    fn impair(&self, chunk: &mut [u8]) -> Duration {
         let weather = self.weather.read().expect("no holder of this lock panics");
         if *weather == Weather::default() {
             return Duration::ZERO;
         }
-        let mut dice = rand::rng();
-        if !piece.is_empty() && dice.random_bool(weather.corrupt) {
-            let at = dice.random_range(0..piece.len());
-            piece[at] ^= 1 << dice.random_range(0..8);
+        let mut rng = rand::rng();
+        if !chunk.is_empty() && rng.random_bool(weather.corrupt) {
+            let at = rng.random_range(0..chunk.len());
+            chunk[at] ^= 1 << rng.random_range(0..8);
         }
         match weather.delay.is_empty() {
             true => weather.delay.start,
-            false => dice.random_range(weather.delay.clone()),
+            false => rng.random_range(weather.delay.clone()),
         }
     }
 }
 
 /// Forwards one connection to `exit` until either end closes it or the link is reset.
-pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forth: &Flow, back: &Flow) {
-    let mut resets = forth.resets.subscribe();
+pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forward: &Flow, back: &Flow) {
+    let mut resets = forward.resets.subscribe();
     let connected = tokio::select! {
-        outbound = connect(exit, forth, back) => outbound,
+        outbound = connect(exit, forward, back) => outbound,
         _ = resets.changed() => None,
     };
     let Some(mut outbound) = connected else {
@@ -149,7 +149,7 @@ pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forth: &Flow
         let (from_outbound, to_outbound) = outbound.split();
         let both = async {
             tokio::try_join!(
-                pump(from_inbound, to_outbound, forth),
+                pump(from_inbound, to_outbound, forward),
                 pump(from_outbound, to_inbound, back)
             )
         };
@@ -165,8 +165,8 @@ pub(super) async fn carry(mut inbound: TcpStream, exit: SocketAddr, forth: &Flow
 }
 
 /// Connects to `exit` once both directions are open, as a TCP handshake requires.
-async fn connect(exit: SocketAddr, forth: &Flow, back: &Flow) -> Option<TcpStream> {
-    opened(&mut forth.open.subscribe()).await;
+async fn connect(exit: SocketAddr, forward: &Flow, back: &Flow) -> Option<TcpStream> {
+    opened(&mut forward.open.subscribe()).await;
     opened(&mut back.open.subscribe()).await;
     TcpStream::connect(exit).await.ok()
 }
@@ -190,27 +190,27 @@ async fn pump(
     loop {
         opened(&mut open).await;
         let next = late.front().map(|(due, _)| *due);
-        let ended = late.back().is_some_and(|(_, piece)| piece.is_empty());
+        let ended = late.back().is_some_and(|(_, chunk)| chunk.is_empty());
         tokio::select! {
             biased;
             () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {
                 // The flow may have been cut during the sleep.
                 opened(&mut open).await;
-                let (_, piece) = late.pop_front().expect("the queue has a due chunk");
-                if piece.is_empty() {
+                let (_, chunk) = late.pop_front().expect("the queue has a due chunk");
+                if chunk.is_empty() {
                     return to.shutdown().await;
                 }
-                to.write_all(&piece).await?;
-                flow.passed(piece.len());
+                to.write_all(&chunk).await?;
+                flow.count_forwarded(chunk.len());
             }
-            read = from.read(&mut buffer), if !ended && late.len() < PIECES_MAX => {
+            read = from.read(&mut buffer), if !ended && late.len() < CHUNKS_MAX => {
                 let read = read?;
-                let delay = flow.weathered(&mut buffer[..read]);
+                let delay = flow.impair(&mut buffer[..read]);
                 if delay.is_zero() && late.is_empty() && read > 0 {
                     // The flow may have been cut while the read was pending.
                     opened(&mut open).await;
                     to.write_all(&buffer[..read]).await?;
-                    flow.passed(read);
+                    flow.count_forwarded(read);
                     continue;
                 }
                 let due = Instant::now() + delay;
@@ -228,8 +228,8 @@ mod tests {
 
     use super::*;
 
-    /// Returns both ends of a proxied connection whose forward direction uses the flow `forth`.
-    async fn carried(forth: Arc<Flow>) -> (TcpStream, TcpStream) {
+    /// Returns both ends of a proxied connection whose forward direction uses the flow `forward`.
+    async fn proxied(forward: Arc<Flow>) -> (TcpStream, TcpStream) {
         let [near, far] = [
             TcpListener::bind("127.0.0.1:0").await.expect("a port is free"),
             TcpListener::bind("127.0.0.1:0").await.expect("a port is free"),
@@ -237,17 +237,17 @@ mod tests {
         let [entry, exit] = [&near, &far].map(|listener| listener.local_addr().expect("it listens"));
         let dialler = TcpStream::connect(entry).await.expect("it listens");
         let (inbound, _) = near.accept().await.expect("somebody connects");
-        tokio::spawn(async move { carry(inbound, exit, &forth, &Flow::new()).await });
+        tokio::spawn(async move { carry(inbound, exit, &forward, &Flow::new()).await });
         let (accepted, _) = far.accept().await.expect("the proxy connects");
         (dialler, accepted)
     }
 
     #[tokio::test]
     async fn a_delay_holds_bytes_back_and_corruption_changes_one_bit() {
-        let forth = Flow::new();
-        let (mut near, mut far) = carried(forth.clone()).await;
+        let forward = Flow::new();
+        let (mut near, mut far) = proxied(forward.clone()).await;
         let delay = Duration::from_millis(80);
-        forth.set_weather(Weather {
+        forward.set_weather(Weather {
             delay: delay..delay,
             corrupt: 1.0,
         });
@@ -257,22 +257,22 @@ mod tests {
         far.read_exact(&mut bytes).await.expect("they arrive");
         assert!(sent.elapsed() >= delay);
         assert_eq!(bytes.iter().map(|byte| byte.count_ones()).sum::<u32>(), 1, "{bytes:?}");
-        forth.set_weather(Weather::default());
+        forward.set_weather(Weather::default());
         near.write_all(&[0; 8]).await.expect("the proxy reads");
         far.read_exact(&mut bytes).await.expect("they arrive");
         assert_eq!(bytes, [0; 8]);
     }
 
     #[tokio::test]
-    async fn of_two_cuts_that_overlap_the_last_one_opens_the_flow() {
-        let forth = Flow::new();
-        forth.hold();
-        forth.hold();
-        forth.release();
-        assert!(forth.is_cut());
-        forth.release();
-        assert!(!forth.is_cut());
-        forth.release();
-        assert!(!forth.is_cut());
+    async fn a_flow_reopens_when_the_last_of_two_overlapping_cuts_ends() {
+        let forward = Flow::new();
+        forward.hold();
+        forward.hold();
+        forward.release();
+        assert!(forward.is_cut());
+        forward.release();
+        assert!(!forward.is_cut());
+        forward.release();
+        assert!(!forward.is_cut());
     }
 }

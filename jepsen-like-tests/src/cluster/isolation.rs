@@ -15,7 +15,7 @@ use super::command::{exists, run};
 const INSIDE: &str = "QUORATE_TORTURE_INSIDE";
 /// The directory for everything that a run creates. A tmpfs is mounted over it, so that namespace names, iptables locks
 /// and mount points are private to the run.
-const PLACE: &str = "/run";
+const RUN_DIR: &str = "/run";
 /// The directory in which the nodes' preloaded libraries keep shared memory, which they leave behind when killed.
 const SHARED_MEMORY: &str = "/dev/shm";
 /// The tools that faults need, and the Debian package of each.
@@ -50,7 +50,7 @@ impl Isolation {
 /// not permitted, the error says why, and nothing has changed.
 pub fn enter() -> Result<Isolation> {
     if std::env::var(INSIDE).is_ok_and(|id| id == std::process::id().to_string()) {
-        return furnish();
+        return set_up();
     }
     permitted()?;
     let own = std::env::current_exe().context("failed to find the path of this executable")?;
@@ -81,14 +81,14 @@ fn permitted() -> Result<()> {
     Ok(())
 }
 
-fn furnish() -> Result<Isolation> {
-    let folder = Path::new(PLACE).join("quorate-torture");
+fn set_up() -> Result<Isolation> {
+    let folder = Path::new(RUN_DIR).join("quorate-torture");
     // Skip the setup if an earlier call has done it.
     if !folder.is_dir() {
-        for place in [PLACE, SHARED_MEMORY] {
+        for place in [RUN_DIR, SHARED_MEMORY] {
             run("mount", &["-t", "tmpfs", "quorate-torture", place])?;
         }
-        std::fs::create_dir_all(Path::new(PLACE).join("netns"))?;
+        std::fs::create_dir_all(Path::new(RUN_DIR).join("netns"))?;
         std::fs::create_dir_all(&folder)?;
         run("ip", &["link", "set", "lo", "up"])?;
     }

@@ -9,9 +9,9 @@ use super::clocks;
 use super::command::{exists, run};
 
 /// The libraries of Debian's package `fiu-utils`: the first receives control commands, the second injects the failures.
-const FAILING: [&str; 2] = ["/usr/lib/fiu/fiu_run_preload.so", "/usr/lib/fiu/fiu_posix_preload.so"];
+const FIU_LIBRARIES: [&str; 2] = ["/usr/lib/fiu/fiu_run_preload.so", "/usr/lib/fiu/fiu_posix_preload.so"];
 /// The time-out for a libfiu command. A process accepts a command immediately unless it has exited.
-const ORDER_TIMEOUT_S: &str = "2";
+const COMMAND_TIMEOUT_S: &str = "2";
 /// The error number of EIO.
 const INPUT_OUTPUT_ERROR: &str = "5";
 
@@ -66,7 +66,7 @@ impl Levers {
         let mut libraries = Vec::from_iter(other_library);
         let mut words = vec!["env".to_owned()];
         if let Some(orders) = &self.orders {
-            libraries.extend(FAILING);
+            libraries.extend(FIU_LIBRARIES);
             words.push(format!("FIU_CTRL_FIFO={}", orders.display()));
         }
         if let Some(clock) = &self.clock {
@@ -104,7 +104,7 @@ impl Levers {
         run(
             "timeout",
             &[
-                ORDER_TIMEOUT_S,
+                COMMAND_TIMEOUT_S,
                 "fiu-ctrl",
                 "-c",
                 &order,
@@ -118,7 +118,7 @@ impl Levers {
 }
 
 pub(super) fn has_failing_syncs() -> bool {
-    exists("fiu-ctrl") && FAILING.iter().all(|library| Path::new(library).exists())
+    exists("fiu-ctrl") && FIU_LIBRARIES.iter().all(|library| Path::new(library).exists())
 }
 
 #[cfg(test)]

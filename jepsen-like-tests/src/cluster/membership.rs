@@ -22,13 +22,13 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Debug, Clone)]
 pub struct Newcomer {
     id: u64,
-    place: Place,
+    place: Slot,
     args: Vec<String>,
 }
 
 /// The address slot that a new node uses.
 #[derive(Debug, Clone, Copy)]
-enum Place {
+enum Slot {
     /// The slot with the same number as the node's id.
     Own,
     /// The slot that the node with this id used.
@@ -46,14 +46,14 @@ impl Newcomer {
     pub fn new(id: u64) -> Self {
         Self {
             id,
-            place: Place::Own,
+            place: Slot::Own,
             args: Vec::new(),
         }
     }
 
     /// Makes the node use the addresses of node `other`, which must be gone.
     pub fn at_addresses_of(mut self, other: u64) -> Self {
-        self.place = Place::Of(other);
+        self.place = Slot::Of(other);
         self
     }
 
@@ -96,9 +96,9 @@ impl Cluster {
 
     fn slot_of(&self, newcomer: &Newcomer) -> u64 {
         match newcomer.place {
-            Place::Own => newcomer.id,
-            Place::Of(other) => self.known(other).slot,
-            Place::Free(slot) => slot,
+            Slot::Own => newcomer.id,
+            Slot::Of(other) => self.known(other).slot,
+            Slot::Free(slot) => slot,
         }
     }
 
@@ -113,7 +113,7 @@ impl Cluster {
             (ids.max().unwrap_or_default() + 1, slot)
         };
         let newcomer = Newcomer {
-            place: Place::Free(slot),
+            place: Slot::Free(slot),
             ..Newcomer::new(id)
         };
         self.prepare_joining(&newcomer, self.endpoints()).await?;
@@ -212,10 +212,10 @@ impl Cluster {
     /// Retries if there is no leader, if the previous change is still in progress, or if the outcome is unknown.
     pub async fn remove(&self, id: u64) -> Result<()> {
         let others = self.others(id);
-        let mut turn = 0;
+        let mut attempts = 0;
         let answer = eventually("the node is removed", CHANGE_TIMEOUT, async || {
-            turn += 1;
-            match self.ask_remove(others[turn % others.len()], id).await {
+            attempts += 1;
+            match self.ask_remove(others[attempts % others.len()], id).await {
                 Ok(answer) if matches!(answer.status, 503 | 504) => Err(answer.to_string()),
                 // The previous change finishes shortly after its effect becomes visible. Also, a leader that is being
                 // removed first transfers leadership, and that may time out.
@@ -233,7 +233,7 @@ impl Cluster {
         let answer = answer.await?;
         // After a retry, 404 means that an earlier attempt of unknown outcome has removed the node.
         ensure!(
-            answer.status == 204 || (turn > 1 && answer.status == 404),
+            answer.status == 204 || (attempts > 1 && answer.status == 404),
             "node {id} is not removed: {answer}"
         );
         let node = self.node(id);

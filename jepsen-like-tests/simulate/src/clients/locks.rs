@@ -23,32 +23,32 @@ const LOCKS: [&str; 2] = ["deploy", "leader"];
 const TTL_MS: std::ops::Range<u64> = 200..2000;
 const WAIT_MS_MAX: u64 = 1500;
 /// How often a client polls while it waits for a lock.
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Extra time after a wait has expired. A leader may have to be elected, then decides the wait, and this node has to
 /// apply that decision.
-const DECIDED_WITHIN: Duration = Duration::from_secs(5);
+const DECISION_TIMEOUT: Duration = Duration::from_secs(5);
 
-pub(super) async fn step(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
-    let name = LOCKS[dice.random_range(0..LOCKS.len())];
-    let ttl_ms = dice.random_range(TTL_MS);
-    let wait_ms = if dice.random_bool(0.5) {
+pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+    let name = LOCKS[rng.random_range(0..LOCKS.len())];
+    let ttl_ms = rng.random_range(TTL_MS);
+    let wait_ms = if rng.random_bool(0.5) {
         0
     } else {
-        dice.random_range(1..WAIT_MS_MAX)
+        rng.random_range(1..WAIT_MS_MAX)
     };
-    let waiter = WaiterId(dice.random());
+    let waiter = WaiterId(rng.random());
     let Some(token) = acquire(stage, core, name, ttl_ms, wait_ms, waiter).await else {
         return;
     };
     // Some clients keep using the lock after it has expired, without noticing.
-    for _ in 0..dice.random_range(0..4) {
-        tokio::time::sleep(Duration::from_millis(dice.random_range(1..ttl_ms))).await;
-        write_outside(stage, core, name, token);
-        if dice.random_bool(0.5) {
+    for _ in 0..rng.random_range(0..4) {
+        tokio::time::sleep(Duration::from_millis(rng.random_range(1..ttl_ms))).await;
+        write_to_resource(stage, core, name, token);
+        if rng.random_bool(0.5) {
             renew(stage, core, name, token, ttl_ms).await;
         }
     }
-    if dice.random_bool(0.7) {
+    if rng.random_bool(0.7) {
         release(stage, core, name, token).await;
     }
 }
@@ -131,13 +131,13 @@ async fn wait(
     since: Revision,
     wait_ms: u64,
 ) -> Result<Option<Granted>, Undecided> {
-    let patience = Duration::from_millis(wait_ms) + DECIDED_WITHIN;
-    let end = Instant::now() + patience;
+    let timeout = Duration::from_millis(wait_ms) + DECISION_TIMEOUT;
+    let end = Instant::now() + timeout;
     while Instant::now() < end {
         // Wait until the node has applied the request, as the HTTP handler does. Otherwise the node would report the
         // wait as over.
         if core.applied.borrow().revision < since {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             continue;
         }
         let wait = GetWait { lock, since };
@@ -149,7 +149,7 @@ async fn wait(
                 }));
             }
             Ok(Ok(LockWait::Over)) => return Ok(None),
-            _ => tokio::time::sleep(LOOK_EVERY).await,
+            _ => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
     Err(Undecided)
@@ -195,7 +195,7 @@ async fn release(stage: &Stage, core: &Core, name: &str, token: u64) {
 }
 
 /// Writes to the resource that the lock guards. The resource rejects a token smaller than the largest it has seen.
-fn write_outside(stage: &Stage, core: &Core, name: &'static str, token: u64) {
+fn write_to_resource(stage: &Stage, core: &Core, name: &'static str, token: u64) {
     let operation = stage.begin(FENCE, entry(core, name, json!(Under { token, ttl_ms: None })));
     let mut fences = lock(&stage.fences);
     let (greatest, writes) = fences.entry(name).or_default();

@@ -24,19 +24,19 @@ use crate::node::Core;
 /// The longest pause between two operations of a client.
 const THINK_MS_MAX: u64 = 40;
 /// The time-out of a read or write. A write that times out may or may not have been applied.
-const PATIENCE: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs one client until its node crashes or the clients are stopped. `number` selects the workload.
-pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut dice: ChaCha8Rng, number: u64) {
+pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut rng: ChaCha8Rng, number: u64) {
     if number == 0 {
-        make_rooms(&stage, &core).await;
+        create_rooms(&stage, &core).await;
     }
     while !stage.is_stopping() {
-        tokio::time::sleep(Duration::from_millis(dice.random_range(1..=THINK_MS_MAX))).await;
+        tokio::time::sleep(Duration::from_millis(rng.random_range(1..=THINK_MS_MAX))).await;
         match number {
-            0 | 1 => rooms::step(&stage, &core, &mut dice).await,
-            2 => locks::step(&stage, &core, &mut dice).await,
-            _ => streams::step(&stage, &core, &mut dice).await,
+            0 | 1 => rooms::step(&stage, &core, &mut rng).await,
+            2 => locks::step(&stage, &core, &mut rng).await,
+            _ => streams::step(&stage, &core, &mut rng).await,
         }
     }
 }
@@ -45,7 +45,7 @@ pub(crate) async fn work(stage: Arc<Stage>, core: Core, mut dice: ChaCha8Rng, nu
 pub(crate) const CLIENTS: u64 = 4;
 
 /// Creates the rooms. Every node tries this, and only the first attempt has an effect.
-async fn make_rooms(stage: &Stage, core: &Core) {
+async fn create_rooms(stage: &Stage, core: &Core) {
     for room in ROOMS.into_iter().chain([STREAM_ROOM]) {
         let command = Command::CreateRoom(CreateRoom {
             room: room.to_owned(),
@@ -101,5 +101,5 @@ async fn read<Q: Ask>(
 }
 
 fn deadline() -> std::time::Instant {
-    (tokio::time::Instant::now() + PATIENCE).into_std()
+    (tokio::time::Instant::now() + REQUEST_TIMEOUT).into_std()
 }

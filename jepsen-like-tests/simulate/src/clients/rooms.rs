@@ -39,12 +39,12 @@ pub(super) struct Acknowledged {
     seq: u64,
 }
 
-pub(super) async fn step(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
-    let room = ROOMS[dice.random_range(0..ROOMS.len())];
-    match dice.random_range(0..100) {
+pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+    let room = ROOMS[rng.random_range(0..ROOMS.len())];
+    match rng.random_range(0..100) {
         0..40 => send_new(stage, core, room).await,
-        40..55 => finish_one(stage, core).await,
-        55..60 => send_again(stage, core, dice).await,
+        40..55 => send_queued(stage, core).await,
+        55..60 => send_again(stage, core, rng).await,
         _ => read(stage, core, room).await,
     }
 }
@@ -59,11 +59,11 @@ async fn send_new(stage: &Stage, core: &Core, room: &'static str) {
     };
     let process = stage.begin(SEND, begun).process;
     // Queue the send first, so that another node's client retries it if this node crashes.
-    finish_later(stage, Unfinished { process, room, text });
-    finish_one(stage, core).await;
+    queue_send(stage, Unfinished { process, room, text });
+    send_queued(stage, core).await;
 }
 
-fn finish_later(stage: &Stage, send: Unfinished) {
+fn queue_send(stage: &Stage, send: Unfinished) {
     let mut unfinished = lock(&stage.unfinished);
     if unfinished.len() >= UNFINISHED_MAX {
         unfinished.pop_front();
@@ -72,11 +72,11 @@ fn finish_later(stage: &Stage, send: Unfinished) {
 }
 
 /// Attempts the most recently queued unfinished send.
-async fn finish_one(stage: &Stage, core: &Core) {
+async fn send_queued(stage: &Stage, core: &Core) {
     let taken = lock(&stage.unfinished).pop_back();
     let Some(send) = taken else { return };
     let (process, room, text) = (send.process, send.room, send.text.clone());
-    let back = PutBack {
+    let requeue = RequeueOnDrop {
         stage,
         send: Some(send),
     };
@@ -90,7 +90,7 @@ async fn finish_one(stage: &Stage, core: &Core) {
         .map(|outcome| outcome.response)
     {
         Ok(Ok(Response::Sent(Sent { seq, .. }))) => {
-            back.not_any_more();
+            requeue.disarm();
             let entry = Entry {
                 seq: Some(seq.0),
                 ..Entry::default()
@@ -104,42 +104,42 @@ async fn finish_one(stage: &Stage, core: &Core) {
         }
         // The room does not exist yet.
         Ok(Err(_)) => {
-            back.not_any_more();
+            requeue.disarm();
             stage.history.record(process, Kind::Fail, SEND, named(Entry::default()));
         }
         Ok(Ok(other)) => stage.violation(format!("unexpected response to a send: {other:?}")),
-        // Dropping `back` queues the send for a retry.
+        // Dropping `requeue` queues the send for a retry.
         Err(_) => {}
     }
 }
 
 /// Returns a send to the retry queue when dropped, which also happens if the node crashes.
-struct PutBack<'a> {
+struct RequeueOnDrop<'a> {
     stage: &'a Stage,
     send: Option<Unfinished>,
 }
 
-impl PutBack<'_> {
-    fn not_any_more(mut self) {
+impl RequeueOnDrop<'_> {
+    fn disarm(mut self) {
         self.send = None;
     }
 }
 
-impl Drop for PutBack<'_> {
+impl Drop for RequeueOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(send) = self.send.take() {
-            finish_later(self.stage, send);
+            queue_send(self.stage, send);
         }
     }
 }
 
 /// Repeats an acknowledged send and checks that the original response is replayed.
-async fn send_again(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
+async fn send_again(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
     let chosen = {
         let acknowledged = lock(&stage.acknowledged);
         match acknowledged.len() {
             0 => return,
-            all => acknowledged[dice.random_range(0..all)].clone(),
+            all => acknowledged[rng.random_range(0..all)].clone(),
         }
     };
     let Acknowledged { room, text, seq } = chosen;

@@ -27,11 +27,11 @@ const LIMIT: u32 = 16;
 /// How long a connection lasts.
 const LASTS_MS: std::ops::Range<u64> = 50..1500;
 
-pub(super) async fn step(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
-    match dice.random_range(0..10) {
+pub(super) async fn step(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
+    match rng.random_range(0..10) {
         0..4 => send_one(stage, core).await,
-        4 => edit_one(stage, core, dice).await,
-        _ => follow(stage, core, dice).await,
+        4 => edit_one(stage, core, rng).await,
+        _ => follow(stage, core, rng).await,
     }
 }
 
@@ -66,12 +66,12 @@ async fn send_one(stage: &Stage, core: &Core) {
 
 /// Edits a message whose send was acknowledged. For other messages, the checker would not know the text before the
 /// edit.
-async fn edit_one(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
+async fn edit_one(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
     let seq = {
         let told = lock(&stage.told);
         match told.len() {
             0 => return,
-            all => told[dice.random_range(0..all)],
+            all => told[rng.random_range(0..all)],
         }
     };
     let text = stage.new_name();
@@ -108,7 +108,7 @@ async fn last_seq(stage: &Stage, core: &Core) -> Option<u64> {
 
 /// The point at which a stream stopped.
 #[derive(Debug, Clone, Copy)]
-struct Left {
+struct ResumePoint {
     position: Position,
     /// The seq of the last message delivered so far.
     after: u64,
@@ -117,20 +117,20 @@ struct Left {
 }
 
 /// Streams the room twice: first from a random seq, then resuming after the last item that was delivered.
-async fn follow(stage: &Stage, core: &Core, dice: &mut ChaCha8Rng) {
+async fn follow(stage: &Stage, core: &Core, rng: &mut ChaCha8Rng) {
     let Some(last) = last_seq(stage, core).await else {
         return;
     };
-    let after = dice.random_range(0..=last);
-    let until = |dice: &mut ChaCha8Rng| Instant::now() + Duration::from_millis(dice.random_range(LASTS_MS));
+    let after = rng.random_range(0..=last);
+    let until = |rng: &mut ChaCha8Rng| Instant::now() + Duration::from_millis(rng.random_range(LASTS_MS));
     let begin = Connection::begin(stage, core, Begin::Seq { after });
-    let left = begin
-        .run(stage, core, RoomCursor::AfterSeq(Seq(after)), after, until(dice))
+    let resume = begin
+        .run(stage, core, RoomCursor::AfterSeq(Seq(after)), after, until(rng))
         .await;
-    if let Some(Left { position, after, rev }) = left {
+    if let Some(ResumePoint { position, after, rev }) = resume {
         let begin = Connection::begin(stage, core, Begin::Id { after, rev });
         begin
-            .run(stage, core, RoomCursor::After(position), after, until(dice))
+            .run(stage, core, RoomCursor::After(position), after, until(rng))
             .await;
     }
 }
@@ -156,9 +156,9 @@ impl<'a> Connection<'a> {
         mut cursor: RoomCursor,
         mut after: u64,
         until: Instant,
-    ) -> Option<Left> {
-        let mut left = None;
-        let mut news = None;
+    ) -> Option<ResumePoint> {
+        let mut resume = None;
+        let mut watcher = None;
         loop {
             let changes = GetChanges {
                 room: ROOM.to_owned(),
@@ -172,7 +172,7 @@ impl<'a> Connection<'a> {
                 room,
             })) = super::read(stage, core, changes, Level::Local).await
             else {
-                return left;
+                return resume;
             };
             for RoomChange { position, body } in &items {
                 let frame = frame(position, body);
@@ -183,7 +183,7 @@ impl<'a> Connection<'a> {
                     Frame::Message { .. } => None,
                     _ => Some(position.revision.0),
                 };
-                left = Some(Left {
+                resume = Some(ResumePoint {
                     position: *position,
                     after,
                     rev,
@@ -194,9 +194,9 @@ impl<'a> Connection<'a> {
             if !more {
                 self.frames.push(Frame::Bookmark { rev: next.revision.0 });
                 // Subscribe before the next query, so that no change is missed in between.
-                let news = news.get_or_insert_with(|| core.watch(Topic::Room(room)));
-                if timeout_at(until, news.changed()).await.is_err() {
-                    return left;
+                let watcher = watcher.get_or_insert_with(|| core.watch(Topic::Room(room)));
+                if timeout_at(until, watcher.changed()).await.is_err() {
+                    return resume;
                 }
             }
         }

@@ -12,7 +12,7 @@ use super::{Invariant, Seen};
 pub(super) struct LogMatching {
     predecessors: BTreeMap<LogId, LogId>,
     /// The last checked entry of each node's log.
-    looked: BTreeMap<u64, LogId>,
+    checked: BTreeMap<u64, LogId>,
 }
 
 impl Invariant for LogMatching {
@@ -22,9 +22,9 @@ impl Invariant for LogMatching {
 
     fn check(&mut self, nodes: &[Seen]) -> Result<(), String> {
         for node in nodes {
-            let looked = self.looked.get(&node.id).copied();
-            let unchanged = looked.filter(|looked| node.ids.get(&looked.index) == Some(looked));
-            let from = unchanged.map_or(0, |looked| looked.index);
+            let checked = self.checked.get(&node.id).copied();
+            let unchanged = checked.filter(|checked| node.ids.get(&checked.index) == Some(checked));
+            let from = unchanged.map_or(0, |checked| checked.index);
             let mut before = None;
             for id in node.ids.range(from..).map(|(_, id)| *id) {
                 if let Some(before) = before {
@@ -39,7 +39,7 @@ impl Invariant for LogMatching {
                 before = Some(id);
             }
             if let Some((_, last)) = node.ids.last_key_value() {
-                self.looked.insert(node.id, *last);
+                self.checked.insert(node.id, *last);
             }
         }
         Ok(())

@@ -101,7 +101,7 @@ impl Watch {
         for node in nodes {
             let before = self.seen.remove(&node.id);
             let is_new = self.runs.insert(node.id, node.run_number()) != Some(node.run_number());
-            now.push(see(node, before, is_new));
+            now.push(observe(node, before, is_new));
         }
         for invariant in &mut self.invariants {
             invariant
@@ -113,11 +113,11 @@ impl Watch {
     }
 }
 
-fn see(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
+fn observe(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
     let disk = node.disk();
     let log = disk.log.state();
     let mut ids = before.map(|before| before.ids).unwrap_or_default();
-    let truncated = follow(&mut ids, &disk, &log);
+    let truncated = update_ids(&mut ids, &disk, &log);
     let core = node.core();
     let (leads, configs) = match &core {
         Some(core) => {
@@ -149,7 +149,7 @@ fn see(node: &Node, before: Option<Seen>, is_new: bool) -> Seen {
 }
 
 /// Updates `ids` to match the log. Returns the entries that were removed from the end of the log.
-fn follow(ids: &mut BTreeMap<u64, LogId>, disk: &Disk, log: &LogState) -> Vec<LogId> {
+fn update_ids(ids: &mut BTreeMap<u64, LogId>, disk: &Disk, log: &LogState) -> Vec<LogId> {
     if let Some(purged) = log.purged {
         *ids = ids.split_off(&(purged.index + 1));
     }
@@ -228,7 +228,7 @@ mod tests {
         seen
     }
 
-    fn refused(checked: Result<(), String>) -> bool {
+    fn is_violated(checked: Result<(), String>) -> bool {
         checked.is_err()
     }
 
@@ -239,22 +239,22 @@ mod tests {
             voted(seen(2, &[]), 1, 2),
             seen(3, &[]),
         ];
-        assert!(refused(election_safety::ElectionSafety::default().check(&alone)));
+        assert!(is_violated(election_safety::ElectionSafety::default().check(&alone)));
         // One of the leader's voters has since voted for a later candidate.
         let elected = [
             leads(voted(seen(1, &[]), 2, 1), 2),
             voted(seen(2, &[]), 3, 3),
             seen(3, &[]),
         ];
-        assert!(!refused(election_safety::ElectionSafety::default().check(&elected)));
+        assert!(!is_violated(election_safety::ElectionSafety::default().check(&elected)));
     }
 
     #[test]
     fn a_vote_that_goes_back_is_found() {
         let mut invariant = vote_once::VoteOnce::default();
-        assert!(!refused(invariant.check(&[voted(seen(1, &[]), 2, 1)])));
-        assert!(!refused(invariant.check(&[voted(seen(1, &[]), 2, 3)])));
-        assert!(refused(invariant.check(&[voted(seen(1, &[]), 2, 1)])));
+        assert!(!is_violated(invariant.check(&[voted(seen(1, &[]), 2, 1)])));
+        assert!(!is_violated(invariant.check(&[voted(seen(1, &[]), 2, 3)])));
+        assert!(is_violated(invariant.check(&[voted(seen(1, &[]), 2, 1)])));
     }
 
     #[test]
@@ -264,25 +264,25 @@ mod tests {
             ..leads(seen(1, &[]), 2)
         };
         let mut invariant = leader_append_only::LeaderAppendOnly::default();
-        assert!(!refused(invariant.check(&[dropped()])), "it was not yet leader");
-        assert!(refused(invariant.check(&[dropped()])));
+        assert!(!is_violated(invariant.check(&[dropped()])), "it was not yet leader");
+        assert!(is_violated(invariant.check(&[dropped()])));
     }
 
     #[test]
     fn logs_that_differ_below_a_common_entry_are_found() {
         let mut invariant = log_matching::LogMatching::default();
         let ends_alike = [seen(1, &[id(1, 0), id(3, 1)]), seen(2, &[id(2, 0), id(3, 1)])];
-        assert!(refused(invariant.check(&ends_alike)));
+        assert!(is_violated(invariant.check(&ends_alike)));
         let ends_otherwise = [seen(1, &[id(1, 0), id(3, 1)]), seen(2, &[id(1, 0), id(2, 1)])];
-        assert!(!refused(log_matching::LogMatching::default().check(&ends_otherwise)));
+        assert!(!is_violated(log_matching::LogMatching::default().check(&ends_otherwise)));
     }
 
     #[test]
     fn a_leader_without_a_committed_entry_is_found() {
         let mut invariant = leader_completeness::LeaderCompleteness::default();
-        assert!(!refused(invariant.check(&[applied(seen(1, &[id(1, 0)]), id(1, 0))])));
-        assert!(!refused(invariant.check(&[leads(seen(2, &[id(1, 0)]), 2)])));
-        assert!(refused(invariant.check(&[leads(seen(3, &[id(2, 0)]), 3)])));
+        assert!(!is_violated(invariant.check(&[applied(seen(1, &[id(1, 0)]), id(1, 0))])));
+        assert!(!is_violated(invariant.check(&[leads(seen(2, &[id(1, 0)]), 2)])));
+        assert!(is_violated(invariant.check(&[leads(seen(3, &[id(2, 0)]), 3)])));
     }
 
     #[test]
@@ -291,7 +291,7 @@ mod tests {
             applied(seen(1, &[id(1, 0), id(1, 1)]), id(1, 1)),
             applied(seen(2, &[id(2, 0), id(1, 1)]), id(1, 1)),
         ];
-        assert!(refused(
+        assert!(is_violated(
             state_machine_safety::StateMachineSafety::default().check(&differ)
         ));
     }
@@ -300,9 +300,9 @@ mod tests {
     fn an_entry_that_is_applied_and_not_on_a_majority_of_disks_is_found() {
         let entry = id(1, 0);
         let one_disk = [applied(seen(1, &[entry]), entry), seen(2, &[]), seen(3, &[])];
-        assert!(refused(durable_majority::DurableMajority::default().check(&one_disk)));
+        assert!(is_violated(durable_majority::DurableMajority::default().check(&one_disk)));
         let two_disks = [applied(seen(1, &[entry]), entry), seen(2, &[entry]), seen(3, &[])];
-        assert!(!refused(durable_majority::DurableMajority::default().check(&two_disks)));
+        assert!(!is_violated(durable_majority::DurableMajority::default().check(&two_disks)));
     }
 
     #[test]
@@ -320,6 +320,6 @@ mod tests {
             seen
         });
         let mut invariant = same_states::SameStates::default();
-        assert!((0..100).any(|_| refused(invariant.check(&differ))));
+        assert!((0..100).any(|_| is_violated(invariant.check(&differ))));
     }
 }

@@ -89,7 +89,7 @@ impl Checker for Bank {
         // Without the ledger, only the totals are checked, and no node counts as drained.
         let mut drained = 0;
         if let Some(ledger) = ledger {
-            let last = follow(first, &transfers, ledger, &mut judgement)?;
+            let last = apply_ledger(first, &transfers, ledger, &mut judgement)?;
             for drain in &drains {
                 let (index, seen) = (drain.index(), drain.answered::<Balances>()?);
                 if seen != last {
@@ -113,7 +113,7 @@ impl Checker for Bank {
 
 /// Applies the ledger's transfers and returns the resulting balances. Reports a violation where the ledger contradicts
 /// the outcome that a client received.
-fn follow(
+fn apply_ledger(
     mut balances: Balances,
     transfers: &[Pair],
     mut ledger: BTreeSet<String>,

@@ -56,7 +56,7 @@ fn a_read_of_half_a_transfer_or_without_an_account_is_found() {
 }
 
 #[test]
-fn what_keeps_the_total_is_found_by_the_ledger() {
+fn the_ledger_reveals_errors_that_keep_the_total() {
     for (script, found) in [
         (ending(&[], 10, 10), "lost"),
         (ending(&["done", "refused"], 6, 14), "refused but made"),

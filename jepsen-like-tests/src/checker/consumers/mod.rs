@@ -95,13 +95,13 @@ impl Checker for Consumers {
                 SEND => sends.add(pair)?,
                 PROCESS => {
                     for delivery in pair.asked::<Vec<Delivery>>()? {
-                        group.look(index, &delivery, &mut sends, &mut judgement);
+                        group.check_delivery(index, &delivery, &mut sends, &mut judgement);
                         group.add(delivery);
                     }
                 }
                 HOOK => {
                     let delivery: Delivery = pair.asked()?;
-                    hook.look(index, &delivery, &mut sends, &mut judgement);
+                    hook.check_delivery(index, &delivery, &mut sends, &mut judgement);
                     let (id, message) = (&delivery.id, delivery.message());
                     if webhook_ids.entry(message.clone()).or_insert_with(|| id.clone()) != id
                         || *webhook_messages.entry(id.clone()).or_insert_with(|| message.clone()) != message
@@ -123,8 +123,8 @@ impl Checker for Consumers {
         let redeliveries = batches::check(&all, &mut judgement)?;
         // Check for completeness only after the final read. Before it, messages may still be in flight.
         if let Some(Counters { redelivered, dead }) = counters {
-            group.has_all(&sends, &mut judgement);
-            hook.has_all(&sends, &mut judgement);
+            group.check_complete(&sends, &mut judgement);
+            hook.check_complete(&sends, &mut judgement);
             // The group's count may be higher, because it includes deliveries whose response was lost.
             if redelivered < redeliveries {
                 judgement.violation(format_args!(
@@ -174,7 +174,7 @@ impl Sends {
     }
 
     /// Returns whether the delivery matches a send. For a send of unknown outcome, the first delivery fixes its seq.
-    fn explains(&mut self, delivery: &Delivery) -> bool {
+    fn matches_send(&mut self, delivery: &Delivery) -> bool {
         let seq = self.seqs.get_mut(&(delivery.room.clone(), delivery.text.clone()));
         seq.is_some_and(|seq| *seq.get_or_insert(delivery.seq) == delivery.seq)
     }
@@ -196,9 +196,9 @@ impl Handled {
         }
     }
 
-    fn look(&self, index: u64, delivery: &Delivery, sends: &mut Sends, judgement: &mut Judgement) {
+    fn check_delivery(&self, index: u64, delivery: &Delivery, sends: &mut Sends, judgement: &mut Judgement) {
         let (who, Delivery { room, seq, text, .. }) = (self.who, delivery);
-        if !sends.explains(delivery) {
+        if !sends.matches_send(delivery) {
             judgement.violation(format_args!(
                 "not sent: {who} gets {text:?} as {seq} of {room} in event {index}"
             ));
@@ -214,7 +214,7 @@ impl Handled {
         self.repeated += u64::from(!self.messages.insert((delivery.room, delivery.seq)));
     }
 
-    fn has_all(&self, sends: &Sends, judgement: &mut Judgement) {
+    fn check_complete(&self, sends: &Sends, judgement: &mut Judgement) {
         for (index, message) in &sends.acknowledged {
             if !self.messages.contains(message) {
                 let (who, (room, seq)) = (self.who, message);

@@ -8,7 +8,7 @@ const VISIBILITY_MS: u64 = 100;
 
 /// Builds a history in which each operation takes 1 ms and the next starts 1 ms later.
 #[derive(Default)]
-struct Story {
+struct Scenario {
     script: Script,
     now_ms: u64,
 }
@@ -21,18 +21,18 @@ fn deliveries(these: &[(u64, u64)]) -> Value {
     these.iter().map(|(seq, attempt)| delivery(*seq, *attempt)).collect()
 }
 
-impl Story {
+impl Scenario {
     /// Starts a history in which three messages were sent and the hook's receiver has accepted the first two.
     fn new() -> Self {
-        let mut story = Self::default();
+        let mut scenario = Self::default();
         for seq in 1..=3 {
-            story.did(SEND, format!("m{seq}"), Kind::Ok).seq(seq);
+            scenario.add(SEND, format!("m{seq}"), Kind::Ok).seq(seq);
         }
-        story.hook(1, Kind::Fail).hook(1, Kind::Ok).hook(2, Kind::Ok);
-        story
+        scenario.hook(1, Kind::Fail).hook(1, Kind::Ok).hook(2, Kind::Ok);
+        scenario
     }
 
-    fn did(&mut self, f: &str, asked: impl Into<Value>, kind: Kind) -> &mut Script {
+    fn add(&mut self, f: &str, asked: impl Into<Value>, kind: Kind) -> &mut Script {
         self.now_ms += 2;
         let (process, ns) = (self.now_ms, self.now_ms * 1_000_000);
         self.script.begin(process, ns, f, "r").value(asked);
@@ -41,18 +41,18 @@ impl Story {
 
     /// Adds a delivery of these (seq, attempt) pairs.
     fn get(&mut self, these: &[(u64, u64)]) -> &mut Self {
-        self.did(DELIVER, VISIBILITY_MS, Kind::Ok).value(deliveries(these));
+        self.add(DELIVER, VISIBILITY_MS, Kind::Ok).value(deliveries(these));
         self
     }
 
     fn process(&mut self, these: &[(u64, u64)]) -> &mut Self {
-        self.did(PROCESS, deliveries(these), Kind::Ok);
+        self.add(PROCESS, deliveries(these), Kind::Ok);
         self
     }
 
     fn reply(&mut self, f: &str, these: &[(u64, u64)]) -> &mut Self {
         let ids = these.iter().map(|(seq, attempt)| format!("{seq}-{attempt}"));
-        self.did(f, Value::from_iter(ids), Kind::Ok);
+        self.add(f, Value::from_iter(ids), Kind::Ok);
         self
     }
 
@@ -66,13 +66,13 @@ impl Story {
     }
 
     fn hook(&mut self, seq: u64, kind: Kind) -> &mut Self {
-        self.did(HOOK, delivery(seq, 0), kind);
+        self.add(HOOK, delivery(seq, 0), kind);
         self
     }
 
     fn drain(&mut self, redelivered: u64, dead: u64) -> &mut Self {
         let counters = json!(Counters { redelivered, dead });
-        self.did(DRAIN, Value::Null, Kind::Ok).value(counters);
+        self.add(DRAIN, Value::Null, Kind::Ok).value(counters);
         self
     }
 
@@ -83,13 +83,13 @@ impl Story {
 
 /// Returns a valid history: one member dies during a batch, another nacks a batch, and an old leader repeats a hook
 /// request.
-fn good() -> Story {
-    let mut story = Story::new();
-    story.get(&[(1, 1), (2, 1)]).process(&[(1, 1)]).time_out();
-    story.get(&[(1, 2)]).reply(NACK, &[(1, 2)]);
-    story.work(&[(1, 3)]).work(&[(2, 2), (3, 1)]);
-    story.hook(3, Kind::Ok).hook(1, Kind::Ok);
-    story
+fn good() -> Scenario {
+    let mut scenario = Scenario::new();
+    scenario.get(&[(1, 1), (2, 1)]).process(&[(1, 1)]).time_out();
+    scenario.get(&[(1, 2)]).reply(NACK, &[(1, 2)]);
+    scenario.work(&[(1, 3)]).work(&[(2, 2), (3, 1)]);
+    scenario.hook(3, Kind::Ok).hook(1, Kind::Ok);
+    scenario
 }
 
 #[test]
@@ -109,59 +109,59 @@ fn a_good_history_passes_and_is_counted() {
 }
 
 #[test]
-fn the_last_message_must_come_too() {
+fn a_missing_last_message_is_found() {
     let (two, all) = ([(1, 1), (2, 1)], [(1, 1), (2, 1), (3, 1)]);
-    let found = Story::new().work(&two).hook(3, Kind::Ok).drain(0, 0).found();
+    let found = Scenario::new().work(&two).hook(3, Kind::Ok).drain(0, 0).found();
     assert_eq!(found, ["never handled"]);
-    let found = Story::new().work(&all).hook(3, Kind::Fail).drain(0, 0).found();
+    let found = Scenario::new().work(&all).hook(3, Kind::Fail).drain(0, 0).found();
     assert_eq!(found, ["never handled"]);
 }
 
 #[test]
 fn a_message_that_overtakes_another_is_found() {
     assert_eq!(
-        Story::new().work(&[(1, 1), (3, 1)]).found(),
+        Scenario::new().work(&[(1, 1), (3, 1)]).found(),
         ["out of order", "skipped"]
     );
-    assert_eq!(Story::new().work(&[(2, 1)]).found(), ["out of order", "skipped"]);
+    assert_eq!(Scenario::new().work(&[(2, 1)]).found(), ["out of order", "skipped"]);
     // The member processed message 1 but died before the ack, so only the group's delivery rule is violated.
-    let mut story = Story::new();
-    story.get(&[(1, 1)]).process(&[(1, 1)]).time_out().work(&[(2, 1)]);
-    assert_eq!(story.found(), ["skipped"]);
+    let mut scenario = Scenario::new();
+    scenario.get(&[(1, 1)]).process(&[(1, 1)]).time_out().work(&[(2, 1)]);
+    assert_eq!(scenario.found(), ["skipped"]);
 
-    let mut story = Story::new();
-    story.did(SEND, "m4", Kind::Info);
-    assert_eq!(story.hook(3, Kind::Fail).hook(4, Kind::Fail).found(), ["out of order"]);
+    let mut scenario = Scenario::new();
+    scenario.add(SEND, "m4", Kind::Info);
+    assert_eq!(scenario.hook(3, Kind::Fail).hook(4, Kind::Fail).found(), ["out of order"]);
 }
 
 #[test]
 fn a_message_that_nobody_sent_is_found() {
     for (kind, found) in [(Kind::Info, &[][..]), (Kind::Fail, &["not sent"][..])] {
-        let mut story = good();
-        story.did(SEND, "m4", kind);
-        assert_eq!(story.work(&[(4, 1)]).found(), found);
+        let mut scenario = good();
+        scenario.add(SEND, "m4", kind);
+        assert_eq!(scenario.work(&[(4, 1)]).found(), found);
     }
-    let (mut story, mut other) = (Story::new(), delivery(3, 0));
+    let (mut scenario, mut other) = (Scenario::new(), delivery(3, 0));
     other["text"] = json!("m1");
-    story.did(HOOK, other, Kind::Ok);
-    assert_eq!(story.found(), ["not sent"]);
+    scenario.add(HOOK, other, Kind::Ok);
+    assert_eq!(scenario.found(), ["not sent"]);
 }
 
 #[test]
 fn a_room_has_one_holder_until_its_visibility_ends() {
-    assert_eq!(Story::new().get(&[(1, 1)]).get(&[(1, 2)]).found(), ["two holders"]);
-    let mut story = Story::new();
-    story.get(&[(1, 1), (2, 1)]).reply(ACK, &[(1, 1)]).get(&[(2, 2)]);
-    assert_eq!(story.found(), ["two holders"]);
+    assert_eq!(Scenario::new().get(&[(1, 1)]).get(&[(1, 2)]).found(), ["two holders"]);
+    let mut scenario = Scenario::new();
+    scenario.get(&[(1, 1), (2, 1)]).reply(ACK, &[(1, 1)]).get(&[(2, 2)]);
+    assert_eq!(scenario.found(), ["two holders"]);
 }
 
 #[test]
 fn only_an_acknowledgement_in_time_counts() {
     assert_eq!(
-        Story::new().work(&[(1, 1)]).get(&[(1, 2)]).found(),
+        Scenario::new().work(&[(1, 1)]).get(&[(1, 2)]).found(),
         ["acknowledgement lost"]
     );
-    let mut late = Story::new();
+    let mut late = Scenario::new();
     late.get(&[(1, 1)]).time_out().reply(ACK, &[(1, 1)]).get(&[(1, 2)]);
     assert_eq!(late.found(), [""; 0]);
 }
@@ -170,12 +170,12 @@ fn only_an_acknowledgement_in_time_counts() {
 fn wrong_counts_and_ids_are_found() {
     assert_eq!(good().drain(2, 0).found(), ["not counted"]);
     assert_eq!(good().drain(3, 1).found(), ["dead letters"]);
-    let found = Story::new().get(&[(1, 1)]).time_out().get(&[(1, 1)]).found();
+    let found = Scenario::new().get(&[(1, 1)]).time_out().get(&[(1, 1)]).found();
     assert_eq!(found, ["id used twice", "wrong attempt"]);
     for (seq, id) in [(2, "new"), (3, "1-0")] {
-        let (mut story, mut request) = (Story::new(), delivery(seq, 0));
+        let (mut scenario, mut request) = (Scenario::new(), delivery(seq, 0));
         request["id"] = json!(id);
-        story.did(HOOK, request, Kind::Ok);
-        assert_eq!(story.found(), ["wrong webhook-id"]);
+        scenario.add(HOOK, request, Kind::Ok);
+        assert_eq!(scenario.found(), ["wrong webhook-id"]);
     }
 }

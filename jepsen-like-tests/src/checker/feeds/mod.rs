@@ -52,7 +52,7 @@ struct Ban<'a> {
 
 /// The facts about users and rooms that the history provides independently of the feed.
 #[derive(Default)]
-struct Said<'a> {
+struct Facts<'a> {
     /// For each user and room, the seqs of the read receipts that may have been applied, and whether each was
     /// acknowledged.
     receipts: BTreeMap<(String, &'a str), BTreeMap<u64, bool>>,
@@ -75,7 +75,7 @@ impl Checker for Feeds {
     fn check(&self, events: &[Event]) -> Result<Judgement> {
         let mut judgement = Judgement::default();
         let pairs = pairs(events, &[PREFIX])?;
-        let (mut bans, mut said) = (Vec::new(), Said::default());
+        let (mut bans, mut facts) = (Vec::new(), Facts::default());
         for pair in &pairs {
             let is_done = pair.outcome() == Outcome::Done;
             match pair.f() {
@@ -87,11 +87,11 @@ impl Checker for Feeds {
                 }),
                 SEEN if pair.outcome() != Outcome::Refused => {
                     let seq = pair.begun.seq.context("a receipt without its seq")?;
-                    let of_user = said.receipts.entry((pair.asked()?, pair.key()?)).or_default();
+                    let of_user = facts.receipts.entry((pair.asked()?, pair.key()?)).or_default();
                     *of_user.entry(seq).or_default() |= is_done;
                 }
                 DRAIN if is_done => {
-                    said.rooms.insert(pair.key()?, pair.answered()?);
+                    facts.rooms.insert(pair.key()?, pair.answered()?);
                 }
                 LOOK | READ | BAN | SEEN | DRAIN | DRAIN_ROOMS => {}
                 other => bail!("event {}: unknown operation {other}", pair.index()),
@@ -129,11 +129,11 @@ impl Checker for Feeds {
                     let shown: Vec<Told> = pair.answered()?;
                     users.insert(user);
                     unread += shown.iter().map(|room| room.unread.unwrap_or_default()).sum::<u64>();
-                    for what in said.differences(user, &shown)? {
+                    for what in facts.differences(user, &shown)? {
                         judgement.violation(format_args!("not what the room says: {user}, in event {index}: {what}"));
                     }
                     let Some(fold) = folds.get(user) else { continue };
-                    for what in fold.differences(&shown, &said.rooms) {
+                    for what in fold.differences(&shown, &facts.rooms) {
                         judgement.violation(format_args!("not what the feed told: {user}, in event {index}: {what}"));
                     }
                 }
@@ -158,7 +158,7 @@ impl Ban<'_> {
     }
 }
 
-impl Said<'_> {
+impl Facts<'_> {
     /// Returns the ways in which the user's overview contradicts the rooms' messages or the user's read receipts.
     fn differences(&self, user: &str, shown: &[Told]) -> Result<Vec<String>> {
         let mut found = Vec::new();

@@ -58,7 +58,7 @@ fn violations(script: &Script) -> Vec<String> {
 }
 
 #[test]
-fn a_feed_that_ends_where_the_overview_is_passes_also_if_events_come_twice() {
+fn a_feed_that_matches_the_overview_passes_even_with_duplicates() {
     let last = summary(1, 2, 1, 3);
     assert_eq!(violations(&followed(events(), last.clone())), Vec::<String>::new());
     let twice = [events(), events()].concat();
@@ -66,7 +66,7 @@ fn a_feed_that_ends_where_the_overview_is_passes_also_if_events_come_twice() {
 }
 
 #[test]
-fn what_did_not_come_is_found() {
+fn a_missing_event_is_found() {
     let told = "not what the feed told";
     let last = || summary(1, 2, 1, 3);
     assert_eq!(violations(&followed(events()[..3].to_vec(), last())), [told]);
@@ -77,7 +77,7 @@ fn what_did_not_come_is_found() {
 }
 
 #[test]
-fn what_was_before_he_left_may_come_again_and_nothing_else() {
+fn only_events_from_before_leaving_a_room_may_be_redelivered() {
     let after = |rev: u64| {
         let left = json!({"event": "left", "room": "tea", "rev": 45});
         let again = json!({"event": "edit", "room": "tea", "rev": rev, "seq": 3, "text": "better"});
@@ -91,14 +91,14 @@ fn what_was_before_he_left_may_come_again_and_nothing_else() {
 }
 
 #[test]
-fn a_wrong_count_and_a_wrong_place_are_found() {
+fn wrong_unread_counts_and_read_markers_are_found() {
     for wrong in [summary(1, 3, 1, 3), summary(1, 2, 0, 3), summary(2, 1, 0, 3)] {
         assert!(violations(&followed(events(), wrong)).contains(&"not what the room says".to_owned()));
     }
 }
 
 #[test]
-fn who_is_banned_hears_nothing_until_he_is_back() {
+fn an_event_delivered_during_a_ban_is_found() {
     let ban = |user: &str, from: u64, to: u64| {
         let mut script = followed(events(), summary(1, 2, 1, 3));
         done(&mut script, BAN, "tea", json!(user), json!([from, to]));

@@ -8,7 +8,7 @@ use crate::checker::Judgement;
 /// The tolerance for rounding. The store counts whole milliseconds, both at the grant and at the expiry.
 const ROUNDING_NS: u64 = 2_000_000;
 const MS: u64 = 1_000_000;
-const LOOK_AT_HOLDER: &str = "a read of the held lock";
+const READ_OF_HELD_LOCK: &str = "a read of the held lock";
 
 /// The earliest time at which each token's hold can have ended.
 pub(super) type Ends = HashMap<u64, u64>;
@@ -22,13 +22,13 @@ enum Phase {
     Free,
 }
 
-struct Placed {
+struct Ordered {
     token: u64,
     phase: Phase,
     span: Span,
     what: &'static str,
     /// Whether the operation is a read.
-    is_look: bool,
+    is_read: bool,
 }
 
 /// The known facts about the hold under one token.
@@ -90,13 +90,13 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
     let mut last: Option<(u64, Phase)> = None;
     // The earliest time of the last grant, and the reason.
     let (mut granted_ns, mut granted_because) = (0, String::new());
-    for Placed {
+    for Ordered {
         token,
         phase,
         span,
         what,
-        is_look,
-    } in placed(lock)
+        is_read,
+    } in ordered(lock)
     {
         let new_token = last.is_none_or(|(before, _)| before != token);
         if let Some((before, _)) = last
@@ -122,7 +122,7 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
         if span.invoke_ns > moment {
             (moment, because) = (span.invoke_ns, why());
         }
-        if span.invoke_ns > proposed && !is_look {
+        if span.invoke_ns > proposed && !is_read {
             (proposed, proposed_because) = (span.invoke_ns, why());
         }
         if new_token {
@@ -162,15 +162,15 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) -> Ends 
 }
 
 /// Returns the lock's successful operations, sorted by token, phase and start time.
-fn placed(lock: &Lock) -> Vec<Placed> {
-    let mut placed = Vec::new();
+fn ordered(lock: &Lock) -> Vec<Ordered> {
+    let mut ordered = Vec::new();
     let mut place = |token, phase, span, what| {
-        placed.push(Placed {
+        ordered.push(Ordered {
             token,
             phase,
             span,
             what,
-            is_look: matches!(phase, Phase::Free) || what == LOOK_AT_HOLDER,
+            is_read: matches!(phase, Phase::Free) || what == READ_OF_HELD_LOCK,
         });
     };
     for attempt in &lock.attempts {
@@ -189,12 +189,12 @@ fn placed(lock: &Lock) -> Vec<Placed> {
     }
     for (span, seen) in &lock.looks {
         match &seen.holder {
-            Some(holder) => place(holder.token, Phase::Held, *span, LOOK_AT_HOLDER),
+            Some(holder) => place(holder.token, Phase::Held, *span, READ_OF_HELD_LOCK),
             None => place(seen.last_token, Phase::Free, *span, "a read of the free lock"),
         }
     }
-    placed.sort_by_key(|operation| (operation.token, operation.phase, operation.span.invoke_ns));
-    placed
+    ordered.sort_by_key(|operation| (operation.token, operation.phase, operation.span.invoke_ns));
+    ordered
 }
 
 fn holds(lock: &Lock) -> HashMap<u64, Hold> {

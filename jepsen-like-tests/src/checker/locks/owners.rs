@@ -34,14 +34,14 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
     for (span, seen) in looks {
         while let Some((_, fact)) = facts.next_if(|(known_ns, _)| *known_ns < span.invoke_ns) {
             match fact {
-                Fact::Of(owner, stage) => reach(&mut known, owner, stage),
+                Fact::Of(owner, stage) => advance(&mut known, owner, stage),
                 Fact::Look(seen) => {
                     let now: HashSet<&str> = owners(seen).map(|(owner, _)| owner).collect();
                     for owner in present.difference(&now) {
-                        reach(&mut known, owner, Stage::Gone);
+                        advance(&mut known, owner, Stage::Gone);
                     }
                     for (owner, stage) in owners(seen) {
-                        reach(&mut known, owner, stage);
+                        advance(&mut known, owner, stage);
                     }
                     present = now;
                     before = Some(seen);
@@ -69,14 +69,14 @@ pub(super) fn check(name: &str, lock: &Lock, judgement: &mut Judgement) {
                 ));
             }
             if let Some(before) = before {
-                check_turn(name, span, before, seen, &holder.owner, judgement);
+                check_queue_order(name, span, before, seen, &holder.owner, judgement);
             }
         }
     }
 }
 
 /// Checks that the holder did not overtake a waiter that was ahead of it and is still waiting.
-fn check_turn(name: &str, span: &Span, before: &Seen, now: &Seen, owner: &str, judgement: &mut Judgement) {
+fn check_queue_order(name: &str, span: &Span, before: &Seen, now: &Seen, owner: &str, judgement: &mut Judgement) {
     let Some(place) = before.queue.iter().position(|waiter| waiter == owner) else {
         return;
     };
@@ -89,7 +89,7 @@ fn check_turn(name: &str, span: &Span, before: &Seen, now: &Seen, owner: &str, j
     }
 }
 
-fn reach<'a>(known: &mut HashMap<&'a str, Stage>, owner: &'a str, stage: Stage) {
+fn advance<'a>(known: &mut HashMap<&'a str, Stage>, owner: &'a str, stage: Stage) {
     let at = known.entry(owner).or_insert(stage);
     *at = stage.max(*at);
 }

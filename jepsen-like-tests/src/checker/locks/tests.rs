@@ -46,7 +46,7 @@ impl History {
         self
     }
 
-    fn renewed_in_vain(&mut self, times: (u64, u64), token: u64) -> &mut Self {
+    fn renewal_refused(&mut self, times: (u64, u64), token: u64) -> &mut Self {
         self.operation(RENEW, times, under(token), Kind::Fail).value(LOST);
         self
     }
@@ -132,7 +132,7 @@ fn good() -> History {
         .grant((130, 460), "cid", 9)
         .look((311, 312), Some(("bob", 7)), &["cid"], 7)
         // Bob's grant was at 120 at the earliest, so its ttl can have expired from 220 on.
-        .renewed_in_vain((320, 330), 7)
+        .renewal_refused((320, 330), 7)
         .look((455, 458), Some(("cid", 9)), &[], 9)
         .fence((462, 463), 9, Kind::Ok)
         .fence((464, 465), 7, Kind::Fail)
@@ -181,7 +181,7 @@ fn a_grant_before_the_ttl_is_over_is_found() {
 /// This happens when the leader's disk hangs: the grant is proposed, stays invisible for a long time, and expires soon
 /// after it becomes visible.
 #[test]
-fn a_look_before_the_grant_says_nothing_of_when_it_was_proposed() {
+fn a_read_before_a_grant_does_not_bound_when_it_was_proposed() {
     let mut history = History::default();
     history
         .grant((10, 20), "ann", 3)
@@ -203,7 +203,7 @@ fn a_grant_before_a_renewed_ttl_is_over_is_found() {
 }
 
 #[test]
-fn one_grant_too_early_is_told_once() {
+fn an_early_grant_is_reported_once() {
     let mut history = History::default();
     history
         .grant((10, 20), "ann", 3)
@@ -231,13 +231,13 @@ fn a_renewal_of_unknown_outcome_may_come_after_one_that_was_done() {
 }
 
 #[test]
-fn a_hold_begins_not_before_the_one_before_it_ends() {
+fn a_hold_starts_only_after_the_previous_one_ends() {
     // Bob asked at 15 but was granted the lock at 110 at the earliest, so the hold lasts until at least 210.
     let mut history = History::default();
     history
         .grant((10, 20), "ann", 3)
         .grant((15, 300), "bob", 4)
-        .renewed_in_vain((195, 200), 4);
+        .renewal_refused((195, 200), 4);
     assert_eq!(history.violations(), ["lost too early"]);
 }
 
@@ -273,7 +273,7 @@ fn a_grant_that_may_be_lost_when_it_is_answered_promises_nothing() {
 }
 
 #[test]
-fn tokens_against_time_are_found() {
+fn tokens_that_contradict_real_time_are_found() {
     let mut history = good();
     history.grant((950, 960), "eve", 8);
     assert!(!history.violations().is_empty());
@@ -298,7 +298,7 @@ fn a_token_that_was_given_twice_is_found() {
 }
 
 #[test]
-fn a_stale_token_that_is_good_is_found() {
+fn an_accepted_stale_token_is_found() {
     // Ann's grant promises no duration, so only the write under the stale token can cause a violation.
     let mut history = History::default();
     history.attempt((10, 20), "ann", Kind::Ok).value(json!(Granted {
@@ -311,7 +311,7 @@ fn a_stale_token_that_is_good_is_found() {
 }
 
 #[test]
-fn what_is_done_under_a_token_before_it_can_be_held_is_found() {
+fn a_token_used_before_it_can_be_held_is_found() {
     let mut history = History::default();
     history
         .grant((10, 20), "ann", 3)
@@ -321,7 +321,7 @@ fn what_is_done_under_a_token_before_it_can_be_held_is_found() {
 }
 
 #[test]
-fn a_write_behind_a_greater_token_is_found() {
+fn a_write_after_one_with_a_greater_token_is_found() {
     let mut history = good();
     // The two writes overlap in time, so only their revs show their order.
     history.write((440, 500), 9, 20).write((125, 500), 7, 21);
@@ -346,7 +346,7 @@ fn a_fence_that_is_broken_or_fences_off_a_holder_is_found() {
 }
 
 #[test]
-fn who_was_refused_is_not_served_later() {
+fn a_refused_waiter_is_not_served_later() {
     let mut history = good();
     history.look((461, 463), Some(("cid", 9)), &["dan"], 9);
     assert_eq!(history.violations(), ["back again"]);
@@ -356,7 +356,7 @@ fn who_was_refused_is_not_served_later() {
 }
 
 #[test]
-fn who_was_seen_to_be_gone_is_not_served_later() {
+fn a_waiter_that_left_is_not_served_later() {
     let mut history = History::default();
     history.attempt((0, 5), "eve", Kind::Info);
     history.grant((10, 20), "ann", 3);
@@ -369,7 +369,7 @@ fn who_was_seen_to_be_gone_is_not_served_later() {
 }
 
 #[test]
-fn who_waited_longer_is_served_first() {
+fn waiters_are_served_in_order() {
     let mut history = History::default();
     history.grant((10, 20), "ann", 3);
     history
@@ -398,9 +398,9 @@ fn a_lock_that_nobody_can_take_is_found() {
 fn a_history_that_cannot_be_judged_is_an_error() {
     let mut no_token = History::default();
     no_token.attempt((10, 20), "ann", Kind::Ok);
-    let mut unheard = History::default();
-    unheard.operation("lock.steal", (10, 20), Value::Null, Kind::Ok);
-    for history in [no_token, unheard] {
+    let mut unknown = History::default();
+    unknown.operation("lock.steal", (10, 20), Value::Null, Kind::Ok);
+    for history in [no_token, unknown] {
         assert!(LockChecker.check(&history.script.sorted()).is_err());
     }
 }

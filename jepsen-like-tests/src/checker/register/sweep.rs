@@ -6,18 +6,18 @@ use super::operations::{Register, Registers, Write};
 use crate::checker::Judgement;
 
 /// An operation with its position in the linearization order.
-struct Placed {
+struct Ordered {
     /// The sort key: `2 * rev` for a write, and `2 * rev + 1` for a read.
-    place: u64,
+    sort_key: u64,
     index: u64,
     invoke_ns: u64,
     complete_ns: u64,
 }
 
-impl Placed {
+impl Ordered {
     fn write(write: &Write) -> Self {
         Self {
-            place: 2 * write.rev,
+            sort_key: 2 * write.rev,
             index: write.index,
             invoke_ns: write.invoke_ns,
             complete_ns: write.complete_ns.unwrap_or(u64::MAX),
@@ -28,46 +28,46 @@ impl Placed {
 pub(super) fn check_register(name: &str, register: &Register, judgement: &mut Judgement) {
     check_values(name, register, judgement);
     check_conditions(name, register, judgement);
-    let mut placed: Vec<Placed> = register.writes.iter().map(Placed::write).collect();
-    placed.extend(register.reads.iter().map(|read| Placed {
-        place: 2 * read.rev + 1,
+    let mut ordered: Vec<Ordered> = register.writes.iter().map(Ordered::write).collect();
+    ordered.extend(register.reads.iter().map(|read| Ordered {
+        sort_key: 2 * read.rev + 1,
         index: read.index,
         invoke_ns: read.invoke_ns,
         complete_ns: read.complete_ns,
     }));
-    placed.sort_by_key(|operation| (operation.place, operation.invoke_ns));
-    let earliest = sweep(&placed, |index, before| {
+    ordered.sort_by_key(|operation| (operation.sort_key, operation.invoke_ns));
+    let earliest = sweep(&ordered, |index, before| {
         judgement.violation(format_args!(
             "not linearizable: in register {name}, event {index} ended before event {before} began, but must follow it"
         ));
     });
-    check_refusals(name, register, &placed, &earliest, judgement);
+    check_refusals(name, register, &ordered, &earliest, judgement);
 }
 
 /// Checks that the revs of writes to different registers are unique and agree with real time.
 pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
-    let mut placed: Vec<(Placed, &str)> = Vec::new();
+    let mut ordered: Vec<(Ordered, &str)> = Vec::new();
     for (name, register) in registers {
-        placed.extend(
+        ordered.extend(
             register
                 .writes
                 .iter()
-                .map(|write| (Placed::write(write), name.as_str())),
+                .map(|write| (Ordered::write(write), name.as_str())),
         );
     }
-    placed.sort_by_key(|(operation, _)| (operation.place, operation.invoke_ns));
-    for pair in placed.windows(2) {
-        if pair[0].0.place == pair[1].0.place {
-            let (rev, a, b) = (pair[0].0.place / 2, pair[0].0.index, pair[1].0.index);
+    ordered.sort_by_key(|(operation, _)| (operation.sort_key, operation.invoke_ns));
+    for pair in ordered.windows(2) {
+        if pair[0].0.sort_key == pair[1].0.sort_key {
+            let (rev, a, b) = (pair[0].0.sort_key / 2, pair[0].0.index, pair[1].0.index);
             judgement.violation(format_args!("rev {rev} was given to the events {a} and {b}"));
         }
     }
-    let names: HashMap<u64, &str> = placed
+    let names: HashMap<u64, &str> = ordered
         .iter()
         .map(|(operation, name)| (operation.index, *name))
         .collect();
-    let placed: Vec<Placed> = placed.into_iter().map(|(operation, _)| operation).collect();
-    sweep(&placed, |index, before| {
+    let ordered: Vec<Ordered> = ordered.into_iter().map(|(operation, _)| operation).collect();
+    sweep(&ordered, |index, before| {
         // Violations within one register are reported by `check_register`.
         if names[&index] != names[&before] {
             judgement.violation(format_args!(
@@ -81,10 +81,10 @@ pub(super) fn check_writes(registers: &Registers, judgement: &mut Judgement) {
 
 /// Returns the earliest moment at which each operation can take effect. For each operation that ended before that
 /// moment, calls `too_late` with its event index and that of the operation that set the moment.
-fn sweep(placed: &[Placed], mut too_late: impl FnMut(u64, u64)) -> Vec<u64> {
+fn sweep(ordered: &[Ordered], mut too_late: impl FnMut(u64, u64)) -> Vec<u64> {
     let (mut moment, mut set_by) = (0, 0);
-    let mut earliest = Vec::with_capacity(placed.len());
-    for operation in placed {
+    let mut earliest = Vec::with_capacity(ordered.len());
+    for operation in ordered {
         if operation.invoke_ns > moment {
             (moment, set_by) = (operation.invoke_ns, operation.index);
         }
@@ -142,15 +142,15 @@ fn check_conditions(name: &str, register: &Register, judgement: &mut Judgement) 
 
 /// Checks that each refused compare-and-set can have run while the register was not at the expected rev: either before
 /// the write of that rev, or after the next write.
-fn check_refusals(name: &str, register: &Register, placed: &[Placed], earliest: &[u64], judgement: &mut Judgement) {
+fn check_refusals(name: &str, register: &Register, ordered: &[Ordered], earliest: &[u64], judgement: &mut Judgement) {
     let mut explained_by_unseen = 0;
     // For each write's rev: the latest moment of that write, and the earliest moment of the next write.
     let mut around: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
     let (mut latest, mut next) = (u64::MAX, u64::MAX);
-    for (operation, earliest) in placed.iter().zip(earliest).rev() {
+    for (operation, earliest) in ordered.iter().zip(earliest).rev() {
         latest = latest.min(operation.complete_ns);
-        if operation.place % 2 == 0 {
-            around.insert(operation.place / 2, (latest, next));
+        if operation.sort_key % 2 == 0 {
+            around.insert(operation.sort_key / 2, (latest, next));
             next = *earliest;
         }
     }

@@ -129,7 +129,7 @@ fn a_read_before_its_write_began_is_found() {
 }
 
 #[test]
-fn what_nobody_wrote_is_found() {
+fn a_value_that_was_never_written_is_found() {
     let mut history = good();
     history.read("k", (80, 90), "z", 30);
     assert_eq!(history.violations(), ["phantom"]);
@@ -153,7 +153,7 @@ fn a_value_at_two_revs_is_found() {
 }
 
 #[test]
-fn two_that_succeeded_on_one_rev_are_found() {
+fn two_successful_compare_and_sets_on_one_rev_are_found() {
     let mut history = good();
     history.cas("k", (30, 45), 6, "second", 10);
     assert!(history.violations().contains(&"lost update".to_owned()));
@@ -175,7 +175,7 @@ fn a_rev_that_was_given_twice_is_found() {
 }
 
 #[test]
-fn revs_of_two_registers_against_time_are_found() {
+fn revs_of_two_registers_that_contradict_real_time_are_found() {
     let mut history = good();
     history
         .write("other", (80, 90), "y", 21)
@@ -218,9 +218,9 @@ fn a_history_that_cannot_be_judged_is_an_error() {
     twice.write("k", (0, 1), "a", 1).write("k", (2, 3), "a", 2);
     let mut no_rev = Script::default();
     no_rev.begin(1, 0, READ, "k").end(1, 1, Kind::Ok).value("a");
-    let mut unheard = Script::default();
-    unheard.begin(1, 0, "register.swap", "k").end(1, 1, Kind::Ok);
-    for script in [twice.script, no_rev, unheard] {
+    let mut unknown_operation = Script::default();
+    unknown_operation.begin(1, 0, "register.swap", "k").end(1, 1, Kind::Ok);
+    for script in [twice.script, no_rev, unknown_operation] {
         assert!(RegisterChecker.check(&script.sorted()).is_err());
     }
 }

@@ -84,7 +84,7 @@ fn events(scenario: &str) -> String {
 }
 
 #[test]
-fn a_room_that_did_what_it_said_passes() {
+fn a_valid_history_passes() {
     let verdict = verdict(
         "send a 0-10 -> 1
          send b 5-20 -> 2
@@ -307,7 +307,7 @@ fn a_stale_read_is_not_linearizable() {
 }
 
 #[test]
-fn a_read_that_goes_back_behind_another_read_is_not_linearizable() {
+fn a_read_older_than_an_earlier_read_is_not_linearizable() {
     let found = judge(
         "send a 0- unknown
          read 5-10 -> 1:a
@@ -375,7 +375,7 @@ fn batches_that_are_whole_or_absent_pass() {
 }
 
 #[test]
-fn a_batch_of_which_a_part_is_there_or_which_is_not_in_one_piece_is_torn() {
+fn a_partial_or_interleaved_batch_is_torn() {
     let found = judge(
         "batch a,b 0- unknown
          batch c,d 0- unknown
@@ -405,7 +405,7 @@ fn a_read_within_a_batch_is_torn() {
 }
 
 #[test]
-fn a_node_that_names_another_is_the_same_and_must_name_one_that_was_drained() {
+fn same_as_must_name_a_drained_node_with_the_same_hash() {
     let hash = operation::hash_of([(1, "a"), (2, "b")]);
     let agreed = format!(
         "send a 0-10 -> 1
@@ -427,7 +427,7 @@ fn a_node_that_names_another_is_the_same_and_must_name_one_that_was_drained() {
 }
 
 #[test]
-fn other_operations_are_passed_over_and_count_for_nothing() {
+fn other_operations_are_ignored() {
     let lines = [
         r#"{"index":0,"process":0,"type":"invoke","f":"read","key":"register-1","time_ns":1}"#,
         r#"{"index":1,"process":1,"type":"invoke","f":"lock.acquire","key":"l","time_ns":1}"#,

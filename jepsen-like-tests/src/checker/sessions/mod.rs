@@ -30,7 +30,7 @@ pub const PREFIX: &str = "session.";
 pub struct Sessions;
 
 /// The highest rev that a session has seen for one key, and the operation that saw it.
-struct Known {
+struct LatestSeen {
     rev: u64,
     index: u64,
     is_own_write: bool,
@@ -52,7 +52,7 @@ impl Checker for Sessions {
     fn check(&self, events: &[Event]) -> Result<Judgement> {
         let mut judgement = Judgement::default();
         let (mut reads, mut writes, mut hops) = (0, 0, 0);
-        let mut known: BTreeMap<(Process, &str), Known> = BTreeMap::new();
+        let mut known: BTreeMap<(Process, &str), LatestSeen> = BTreeMap::new();
         let mut last_node: BTreeMap<Process, u64> = BTreeMap::new();
         let mut sessions = BTreeSet::new();
         let mut texts: HashMap<(&str, u64), String> = HashMap::new();
@@ -98,12 +98,12 @@ impl Checker for Sessions {
                     known.index, known.rev
                 ));
             }
-            let now = Known {
+            let now = LatestSeen {
                 rev,
                 index,
                 is_own_write,
             };
-            let at = known.entry((process, key)).or_insert_with(|| Known { ..now });
+            let at = known.entry((process, key)).or_insert_with(|| LatestSeen { ..now });
             if now.rev >= at.rev {
                 *at = now;
             }

@@ -69,7 +69,7 @@ fn another_value_at_the_same_rev_is_found() {
 }
 
 #[test]
-fn what_is_unknown_promises_nothing() {
+fn a_write_of_unknown_outcome_need_not_be_read() {
     let mut script = good();
     script.begin(4, 12, WRITE, "k").value("c").end(4, 13, Kind::Info);
     read(&mut script, 5, 14, 1, "b", 5);

@@ -14,7 +14,7 @@ struct Progress {
     rev: Option<u64>,
     /// The rev after which no edit may be missing: that of the `Last-Event-ID`, or of the first bookmark after a
     /// replay.
-    whole_from: Option<u64>,
+    complete_from: Option<u64>,
     edits: BTreeSet<u64>,
     bookmark: Option<u64>,
 }
@@ -34,7 +34,7 @@ pub(super) fn check_connection(
     let mut progress = Progress {
         seq: begin.after(),
         rev: start,
-        whole_from: start,
+        complete_from: start,
         edits: BTreeSet::new(),
         bookmark: None,
     };
@@ -81,7 +81,7 @@ pub(super) fn check_connection(
         }
     }
     // Changes arrive in rev order, so every edit up to the last delivered rev must have been delivered.
-    if let (Some(from), Some(to)) = (progress.whole_from, progress.rev.max(progress.bookmark)) {
+    if let (Some(from), Some(to)) = (progress.complete_from, progress.rev.max(progress.bookmark)) {
         for (rev, asked) in told.edits_between(from, to) {
             if !progress.edits.contains(&rev) {
                 judgement.violation(format_args!(
@@ -136,5 +136,5 @@ fn bookmark(room: &str, index: u64, rev: u64, progress: &mut Progress, told: &To
         ));
     }
     progress.bookmark = progress.bookmark.max(Some(rev));
-    progress.whole_from.get_or_insert(rev);
+    progress.complete_from.get_or_insert(rev);
 }

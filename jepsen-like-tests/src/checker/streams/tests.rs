@@ -175,7 +175,7 @@ fn a_message_that_is_not_in_the_room_is_found() {
 }
 
 #[test]
-fn a_bookmark_before_its_time_is_found() {
+fn a_premature_bookmark_is_found() {
     assert_eq!(
         violations(by_seq(0), &[message(1, "m1"), bookmark(20)]),
         ["bookmark too far"]
@@ -183,13 +183,13 @@ fn a_bookmark_before_its_time_is_found() {
 }
 
 #[test]
-fn what_comes_behind_a_bookmark_is_found() {
+fn a_change_delivered_after_its_bookmark_is_found() {
     let frames = [message(5, "m5"), bookmark(57), edit(2, 55, "m2 two")];
     assert_eq!(violations(by_seq(4), &frames), ["behind a bookmark"]);
 }
 
 #[test]
-fn an_order_that_is_not_that_of_revs_is_found() {
+fn changes_out_of_rev_order_are_found() {
     let frames = [edit(2, 55, "m2 two"), message(5, "m5")];
     assert_eq!(violations(by_id(4, Some(46)), &frames), ["out of order"]);
     let repeated = [edit(2, 35, "m2 one")];

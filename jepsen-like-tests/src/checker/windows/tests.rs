@@ -136,16 +136,16 @@ fn a_long_history_is_decided() {
 
 /// A client's request to the register, with the delays until it is applied and until the response arrives.
 #[derive(Debug, Clone)]
-struct Asked {
+struct Request {
     begin: u64,
-    heard_after: u64,
+    applied_after: u64,
     answered_after: u64,
     what: u8,
 }
 
 /// A corruption of the history, such as a wrong rev or wrong times for one operation.
 #[derive(Debug, Clone)]
-enum Lie {
+enum Corruption {
     None,
     Rev { which: usize, by: u64 },
     Later { which: usize, by: u64 },
@@ -154,7 +154,7 @@ enum Lie {
 }
 
 #[derive(Debug, Clone)]
-struct Happened {
+struct Recorded {
     invoke: u64,
     complete: Option<u64>,
     f: &'static str,
@@ -165,10 +165,10 @@ struct Happened {
 }
 
 /// Applies the requests to a correct register and returns the resulting operations.
-fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
-    asked.sort_by_key(|asked| asked.begin + asked.heard_after);
+fn execute(mut asked: Vec<Request>) -> Vec<Recorded> {
+    asked.sort_by_key(|asked| asked.begin + asked.applied_after);
     let (mut rev, mut value) = (1, "begin".to_owned());
-    let mut happened = vec![Happened {
+    let mut recorded = vec![Recorded {
         invoke: 0,
         complete: Some(1),
         f: WRITE,
@@ -180,18 +180,18 @@ fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
     let mut revs = vec![1];
     for (
         n,
-        Asked {
+        Request {
             begin,
-            heard_after,
+            applied_after,
             answered_after,
             what,
         },
     ) in asked.into_iter().enumerate()
     {
         let invoke = begin + 2;
-        let complete = Some(invoke + heard_after + answered_after);
+        let complete = Some(invoke + applied_after + answered_after);
         let new = format!("v{n}");
-        let mut this = Happened {
+        let mut this = Recorded {
             invoke,
             complete,
             f: READ_REGISTER,
@@ -226,10 +226,10 @@ fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
             }
         }
         let is_unknown = this.complete.is_none();
-        happened.push(this);
+        recorded.push(this);
         if is_unknown {
             // Add a read that sees the write at once, because later requests can only use a rev that a client has seen.
-            happened.push(Happened {
+            recorded.push(Recorded {
                 invoke,
                 complete,
                 f: READ_REGISTER,
@@ -240,29 +240,29 @@ fn happen(mut asked: Vec<Asked>) -> Vec<Happened> {
             });
         }
     }
-    happened
+    recorded
 }
 
-fn lie(happened: &mut [Happened], lie: &Lie) {
-    let count = happened.len();
-    match lie {
-        Lie::None => {}
-        Lie::Rev { which, by } => happened[which % count].rev += by,
-        Lie::Later { which, by } => {
-            let this = &mut happened[which % count];
+fn corrupt(recorded: &mut [Recorded], corruption: &Corruption) {
+    let count = recorded.len();
+    match corruption {
+        Corruption::None => {}
+        Corruption::Rev { which, by } => recorded[which % count].rev += by,
+        Corruption::Later { which, by } => {
+            let this = &mut recorded[which % count];
             this.invoke += by;
             this.complete = this.complete.map(|complete| complete + by);
         }
-        Lie::Swapped { which, with } => {
-            let (a, b) = (happened[which % count].clone(), happened[with % count].clone());
+        Corruption::Swapped { which, with } => {
+            let (a, b) = (recorded[which % count].clone(), recorded[with % count].clone());
             if a.f == READ_REGISTER && b.f == READ_REGISTER {
-                (happened[which % count].answer, happened[which % count].rev) = (b.answer, b.rev);
-                (happened[with % count].answer, happened[with % count].rev) = (a.answer, a.rev);
+                (recorded[which % count].answer, recorded[which % count].rev) = (b.answer, b.rev);
+                (recorded[with % count].answer, recorded[with % count].rev) = (a.answer, a.rev);
             }
         }
-        Lie::NotRefused { which } => {
-            let current = happened.iter().map(|this| this.rev).max().unwrap_or_default();
-            let this = &mut happened[which % count];
+        Corruption::NotRefused { which } => {
+            let current = recorded.iter().map(|this| this.rev).max().unwrap_or_default();
+            let this = &mut recorded[which % count];
             if this.kind == Kind::Fail {
                 (this.asked["if_rev"], this.rev) = (json!(current), current);
             }
@@ -270,9 +270,9 @@ fn lie(happened: &mut [Happened], lie: &Lie) {
     }
 }
 
-fn script(happened: &[Happened]) -> Vec<Event> {
+fn script(recorded: &[Recorded]) -> Vec<Event> {
     let mut script = Script::default();
-    for (process, this) in happened.iter().enumerate() {
+    for (process, this) in recorded.iter().enumerate() {
         let process = process as u64;
         // Starts get even times and ends get odd times, to avoid ties. The sweep treats a tie as concurrent, whereas
         // the search would follow the order of the events.
@@ -290,22 +290,22 @@ fn script(happened: &[Happened]) -> Vec<Event> {
     script.sorted()
 }
 
-fn asked() -> impl Strategy<Value = Asked> {
-    (0_u64..60, 0_u64..12, 1_u64..12, 0_u8..12).prop_map(|(begin, heard_after, answered_after, what)| Asked {
+fn asked() -> impl Strategy<Value = Request> {
+    (0_u64..60, 0_u64..12, 1_u64..12, 0_u8..12).prop_map(|(begin, applied_after, answered_after, what)| Request {
         begin,
-        heard_after,
+        applied_after,
         answered_after,
         what,
     })
 }
 
-fn lies() -> impl Strategy<Value = Lie> {
+fn corruptions() -> impl Strategy<Value = Corruption> {
     prop_oneof![
-        Just(Lie::None),
-        (any::<usize>(), 1_u64..4).prop_map(|(which, by)| Lie::Rev { which, by }),
-        (any::<usize>(), 1_u64..40).prop_map(|(which, by)| Lie::Later { which, by }),
-        (any::<usize>(), any::<usize>()).prop_map(|(which, with)| Lie::Swapped { which, with }),
-        any::<usize>().prop_map(|which| Lie::NotRefused { which }),
+        Just(Corruption::None),
+        (any::<usize>(), 1_u64..4).prop_map(|(which, by)| Corruption::Rev { which, by }),
+        (any::<usize>(), 1_u64..40).prop_map(|(which, by)| Corruption::Later { which, by }),
+        (any::<usize>(), any::<usize>()).prop_map(|(which, with)| Corruption::Swapped { which, with }),
+        any::<usize>().prop_map(|which| Corruption::NotRefused { which }),
     ]
 }
 
@@ -313,10 +313,10 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 3000, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_search_agrees_with_the_sweep(asked in vec(asked(), 1..14), told in lies()) {
-        let mut happened = happen(asked);
-        lie(&mut happened, &told);
-        let events = script(&happened);
+    fn the_search_agrees_with_the_sweep(asked in vec(asked(), 1..14), corruption in corruptions()) {
+        let mut recorded = execute(asked);
+        corrupt(&mut recorded, &corruption);
+        let events = script(&recorded);
         let swept = RegisterChecker.check(&events).expect("the history can be judged");
         let searched = windows(&events);
         prop_assert_eq!(
@@ -324,7 +324,7 @@ proptest! {
             searched.violations_total == 0,
             "{:?}\n{:?}\n{:#?}", swept, searched, events
         );
-        if matches!(told, Lie::None) {
+        if matches!(corruption, Corruption::None) {
             prop_assert_eq!(swept.violations_total, 0, "{:?}\n{:#?}", swept, events);
         }
     }
