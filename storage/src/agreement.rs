@@ -1,17 +1,18 @@
-//! Whether a log and a state belong together. Each can be whole by itself and still lack what the
-//! other relies on: so this is looked at once at start, before the node takes part in anything.
+//! Checks that a log and a state belong together. Each can be intact and still lack data that the other relies on. The
+//! check runs once at startup, before the node takes part in Raft.
 //!
-//! The log is durable before it is applied, and the state is synced before the log is purged. So the
-//! state never ends above the log, and never below what was purged.
+//! An entry is durable in the log before it is applied, and the state is synced before the log is purged. So the state
+//! is never ahead of the log's end, and never behind the last purged entry.
 
 use crate::OpenError;
 use crate::log::{LogId, LogState};
 use crate::node_dir::NodeDir;
 
-/// Refuses a node whose log has lost what its state knows, or whose state has lost what its log no
-/// longer has. `applied` and `installed` are what the state says of itself
-/// ([`crate::state::StateStore`]). A state that lacks entries which the log still has is fine: they are
-/// applied again, to a state that is missing altogether as well.
+/// Fails if the log has lost entries that the state has applied, or if the state has lost entries that were purged from
+/// the log. `applied` and `installed` come from [`crate::state::StateStore`].
+///
+/// The state may lack entries that the log still has, and may even be missing entirely. Those entries are applied
+/// again.
 pub fn check_agreement(
     dir: &NodeDir,
     log: &LogState,
@@ -32,8 +33,7 @@ pub fn check_agreement(
             };
             return Err(lost_log(applied, found));
         }
-        // Entries and snapshots are taken from a leader that was voted for, and the vote is saved
-        // first.
+        // A node saves its vote for a leader before it accepts entries or snapshots from that leader.
         if log.vote.is_none() {
             return Err(lost_log(applied, "no vote".to_owned()));
         }
@@ -63,7 +63,7 @@ mod tests {
         }
     }
 
-    /// What is said of a log `purged..=last` and a state; empty if nothing.
+    /// Returns the error for a log `purged..=last` and a state, or an empty string if they agree.
     fn said(purged: Option<u64>, last: Option<u64>, applied: Option<u64>, installed: Option<u64>) -> String {
         let tmp = tempfile::tempdir().unwrap();
         let dir = NodeDir::open(tmp.path(), 1).unwrap();
@@ -90,7 +90,7 @@ mod tests {
             "",
             "the state has lost its unsynced tail"
         );
-        assert_eq!(said(None, Some(9), None, None), "", "all of it, and the log is whole");
+        assert_eq!(said(None, Some(9), None, None), "", "the state is lost, the log is whole");
         assert_eq!(
             said(Some(3), Some(5), Some(9), Some(9)),
             "",
@@ -105,7 +105,7 @@ mod tests {
             said(None, Some(8), Some(9), None),
             said(None, None, Some(9), None),
             said(Some(3), Some(8), Some(9), Some(4)),
-            // A vote is saved before any snapshot is taken.
+            // A vote is saved before any snapshot is accepted.
             said(None, None, Some(9), Some(9)),
         ] {
             assert!(error.contains("/log has lost acknowledged data"), "{error}");

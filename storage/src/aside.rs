@@ -1,21 +1,21 @@
-//! Work that may keep its thread for long, beside the other tasks of the runtime: Raft's heartbeats above all, without which
-//! the node would seem dead. A node with two cores has one thread for all of them.
+//! Runs blocking work without stalling the runtime's other tasks. The most important of these are Raft's heartbeats,
+//! without which the node would seem dead. A node with two cores has only one thread for all tasks.
 //!
-//! It stays on its thread, and another one takes the tasks over. That costs two wake-ups, so it is for work that takes
-//! longer than those, or may.
+//! The work stays on the calling thread, and another thread takes over the tasks. This costs two thread wake-ups, so
+//! use it only for work that may take longer than that.
 
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// Does what may take long while another thread goes on with the runtime's other tasks.
+/// Runs `work`, which may block, while another thread takes over the runtime's other tasks.
 pub fn aside<R>(work: impl FnOnce() -> R) -> R {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
-        // Not on a runtime, or on one that has no other thread.
+        // There is no runtime, or it is single-threaded.
         _ => work(),
     }
 }
 
-/// The same if it may take long, and at once otherwise.
+/// Runs `work` like `aside` if `may_take_long` is set, and directly otherwise.
 pub fn aside_if<R>(may_take_long: bool, work: impl FnOnce() -> R) -> R {
     match may_take_long {
         true => aside(work),
@@ -30,7 +30,8 @@ mod tests {
 
     use super::*;
 
-    /// The work waits for another task of a runtime with one thread; without a runtime there is nobody to wait for.
+    /// The work waits for another task on a runtime with one worker thread. Without a multi-threaded runtime it simply
+    /// runs.
     #[test]
     fn others_go_on_meanwhile() {
         let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -40,7 +41,7 @@ mod tests {
         let (other, done) = mpsc::channel();
         let work = runtime.spawn(async move {
             let came = aside(|| done.recv_timeout(Duration::from_secs(20)));
-            // And the task goes on where it was.
+            // The task continues normally afterwards.
             tokio::task::yield_now().await;
             came
         });

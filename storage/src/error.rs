@@ -1,11 +1,11 @@
-//! Why a store cannot be opened. The arms are what an operator does something different about.
+//! The reasons why a store cannot be opened. Each variant calls for a different action by the operator.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Called once, with a sentence, when a disk has failed in a way after which nothing can be
-/// promised any more (an fsync error above all). The node ends its process: what the kernel has
-/// kept of the failed write is unknown, so trying again could acknowledge what is not on disk.
+/// Called once, with a description, when the disk fails so that durability can no longer be guaranteed, above all on an
+/// fsync error. The node must then exit. It is unknown how much of the failed write the kernel kept, so a retry could
+/// acknowledge data that is not on disk.
 pub type FatalHook = Arc<dyn Fn(String) + Send + Sync>;
 
 /// A data directory, a log or a state that must not be used.
@@ -27,26 +27,27 @@ pub enum OpenError {
         expected: String,
     },
 
-    /// Something is there already, and a backup is not written over it.
+    /// The directory is not empty, and a backup is never restored over existing data.
     #[error(
-        "{dir} is not empty: name an empty directory, or move what is there away (never delete it before the new cluster runs)",
+        "{dir} is not empty: choose an empty directory, or move its contents elsewhere \
+         (do not delete them before the new cluster runs)",
         dir = .dir.display()
     )]
     Occupied { dir: PathBuf },
 
-    /// It was to be filled, and that was interrupted.
+    /// A command that was filling the directory, such as a restore, was interrupted.
     #[error("{dir} is only half filled with {from}: repeat the command that filled it", dir = .dir.display())]
     Unfinished { dir: PathBuf, from: String },
 
-    /// Written by a newer program.
+    /// The data was written by a newer build.
     #[error("{what} has version {found}, this program reads up to version {supported}")]
     TooNew { what: String, found: u64, supported: u64 },
 
-    /// The disk has forgotten what it had confirmed: a node that votes on top of it could elect a
-    /// leader that lacks committed entries, or vote twice in one term (Raft, section 5.4 and 5.2).
+    /// The disk has lost data that it had confirmed as synced. If this node voted, it could elect a leader that lacks
+    /// committed entries, or vote twice in one term (Raft, sections 5.4 and 5.2).
     #[error(
-        "{log} has lost acknowledged data: {marked} was on disk, {found} is found; this node must not vote again, \
-         replace it by a node with a new id and an empty directory",
+        "{log} has lost acknowledged data: {marked} was on disk, but {found} was found; \
+         this node must not vote again, replace it by a node with a new id and an empty directory",
         log = .log.display()
     )]
     LostAcknowledgedData {
@@ -67,7 +68,7 @@ pub enum OpenError {
         purged: String,
     },
 
-    /// Damaged where nothing but the disk can have done it.
+    /// The data is damaged in a way that only the disk can have caused.
     #[error("{what} is damaged: {reason}")]
     Corrupt { what: String, reason: String },
 
@@ -95,16 +96,16 @@ impl OpenError {
         }
     }
 
-    /// An error of RocksDB while it opened `dir`, by what can be done about it.
+    /// Classifies an error that RocksDB returned while opening `dir`.
     pub(crate) fn rocks(dir: &Path, error: rocksdb::Error) -> Self {
         let text = error.to_string();
-        // RocksDB reports its held LOCK file as an IO error; only the text tells it apart.
+        // RocksDB reports a held LOCK file as an IO error, so only the text identifies it.
         if text.contains("lock hold by current process") || text.contains("While lock file") {
             return Self::Locked { dir: dir.to_owned() };
         }
         match error.kind() {
-            // A missing file that the manifest names is reported as an IO error or as
-            // "Invalid argument: … does not exist": all of these are damage, not a failing call.
+            // RocksDB reports a missing file that its manifest lists either as an IO error or as "Invalid argument: …
+            // does not exist". Both mean damage, not a failed system call.
             rocksdb::ErrorKind::IOError if !text.contains("No such file") => {
                 Self::io(format!("open {}", dir.display()), std::io::Error::other(text))
             }

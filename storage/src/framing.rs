@@ -1,13 +1,17 @@
-//! A look at the frames of records before RocksDB reads them, because one kind of damage keeps it reading for ever.
+//! Checks the record frames in RocksDB's files before RocksDB reads them, because one kind of damage makes it loop
+//! forever.
 //!
-//! RocksDB's MANIFEST and its log are files of records, in frames of which each begins with a checksum, a length
-//! and a kind. Where a file is used a second time (`recycle_log_file_num`), its frames are of kinds of their own.
-//! RocksDB sees that such a frame has no place in a file that began without, but before it has looked at the
-//! checksum, and then reads the same frame again without end: one flipped bit of one byte of a frame is enough
-//! (1, a whole record, becomes 5). The node would neither start nor end. No file is used twice here, so every frame
-//! of these kinds is damage, and is told as such. All other damage is left to RocksDB.
+//! RocksDB's MANIFEST and write-ahead log consist of frames. Each frame begins with a checksum, a length and a kind.
+//! Recycled files (`recycle_log_file_num`) use separate frame kinds. If RocksDB finds such a frame in a file that began
+//! with ordinary frames, it rejects the frame before it verifies the checksum, and then reads the same frame again
+//! endlessly. One flipped bit is enough for that: kind 1 (a full record) becomes kind 5. The node would neither start
+//! nor exit.
 //!
-//! That costs a start hardly anything: RocksDB reads the same files right afterwards, and does more with them.
+//! Quorate never recycles RocksDB's files, so every frame of these kinds is reported as damage. All other damage is
+//! left for RocksDB to detect.
+//!
+//! The check adds little to the startup time, because RocksDB reads the same files right afterwards and does more work
+//! on them.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -15,16 +19,16 @@ use std::path::Path;
 
 use crate::error::OpenError;
 
-/// Frames do not cross these.
+/// The block size of these files. A frame never crosses a block boundary.
 const BLOCK_BYTES: usize = 32 << 10;
 
-/// Checksum (4), length (2), kind.
+/// The size of a frame header: checksum (4 bytes), length (2), kind (1).
 const HEADER_BYTES: usize = 7;
-/// The checksum is that of the kind and what follows it.
+/// The offset of the kind in the header. The checksum covers the kind and the rest of the frame.
 const KIND_AT: usize = 6;
 
-/// An error if a file in RocksDB's directory `dir` would keep it reading for ever. A directory or a file that is
-/// missing is none.
+/// Fails if a file in the RocksDB directory `dir` would make RocksDB loop forever. A missing directory, or one without
+/// such files, is not an error.
 pub(crate) fn check(dir: &Path) -> Result<(), OpenError> {
     let entries = match std::fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -55,11 +59,10 @@ fn has_frames(path: &Path) -> bool {
     name.starts_with("MANIFEST-") || name.ends_with(".log")
 }
 
-/// Where the first frame of a second use begins, and its kind.
+/// Returns the offset and kind of the first frame whose kind is reserved for recycled files.
 ///
-/// It goes as far as RocksDB does. A head of zeros (a power cut may leave whole pages of them) is the end of its
-/// block; a frame with another defect is the end of all that RocksDB takes from the file, and behind it anything may
-/// look like a frame.
+/// Reads only as far as RocksDB does. A header of zeros ends its block (a power loss may leave whole pages of zeros).
+/// Any other defective frame ends the file for RocksDB, and the bytes after it could look like a frame by chance.
 fn second_use(mut file: impl Read) -> io::Result<Option<(usize, u8)>> {
     let mut block = Vec::with_capacity(BLOCK_BYTES);
     for begin in (0..).step_by(BLOCK_BYTES) {
@@ -87,12 +90,13 @@ fn second_use(mut file: impl Read) -> io::Result<Option<(usize, u8)>> {
     Ok(None)
 }
 
-/// RocksDB does not keep checksums as they are, so that sums of data that has sums in it mean something.
+/// Masks a checksum as RocksDB does. The mask keeps checksums useful for data that itself contains checksums.
 fn masked(sum: u32) -> u32 {
     sum.rotate_right(15).wrapping_add(0xa282_ead8)
 }
 
-/// Whole, first, middle and last; the size of timestamps; what is known of the log before this one.
+/// Returns whether `kind` occurs only in recycled files: full, first, middle and last fragments (5 to 8), the timestamp
+/// size (11), and information about the preceding log (131).
 fn is_of_second_use(kind: u8) -> bool {
     matches!(kind, 5..=8 | 11 | 131)
 }
@@ -114,7 +118,7 @@ mod tests {
 
     #[test]
     fn frames_of_a_second_use_are_found_in_every_block() {
-        // Ends 3 bytes before the block does, which is too little for a header.
+        // Ends 3 bytes before the end of the block, which leaves no space for another header.
         let first = [frame(1, 100), frame(2, BLOCK_BYTES - 2 * HEADER_BYTES - 103)].concat();
         assert_eq!(first.len(), BLOCK_BYTES - 3);
         let bytes = [first, vec![5; 3], frame(4, 9), frame(1, 0)].concat();
@@ -129,7 +133,7 @@ mod tests {
         assert_eq!(second_use(&bytes[..BLOCK_BYTES + 6]).unwrap(), None, "a torn header");
     }
 
-    /// What a power cut leaves of writes that were not synced is RocksDB's to judge, whatever it looks like.
+    /// The remains of unsynced writes after a power loss are left to RocksDB, whatever they look like.
     #[test]
     fn nothing_behind_zeros_or_a_torn_frame_is_taken_for_a_frame() {
         let whole = frame(1, 200);
@@ -142,7 +146,7 @@ mod tests {
         assert_eq!(second_use(&page_of_zeros[..]).unwrap(), Some((BLOCK_BYTES + 17, 5)));
     }
 
-    /// Whatever RocksDB writes passes, of any length and as often as it is opened.
+    /// All files that RocksDB writes pass the check, with records of any length and after reopening.
     #[test]
     fn healthy_files_have_none() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,12 +1,12 @@
-//! What a node keeps on its disk: the Raft log ([`log`]), the applied state ([`state`]), users' [`files`], the
-//! directory that holds them ([`node_dir`]), and how a copy of the state travels ([`transfer`]).
+//! A node's on-disk storage: the Raft log ([`log`]), the applied state ([`state`]), users' [`files`], the directory
+//! that holds them ([`node_dir`]), and the transfer of a copy of the state ([`transfer`]).
 //!
-//! This is the only crate that knows RocksDB. It knows nothing of openraft, of the network or of
-//! what the state means: entries and memberships are bytes to it, keys and values come from the state
-//! machine. Each store has a twin in memory that behaves alike; tests hold the two against each other.
+//! This is the only crate that uses RocksDB. It knows nothing about openraft, the network or the meaning of the state.
+//! Entries and memberships are opaque bytes, and keys and values come from the state machine. Each store also has an
+//! in-memory implementation with the same behaviour, and tests compare the two.
 //!
-//! Start reading at [`log::LogStore`] and [`state::StateStore`], then `log/writer.rs` (when is an entry
-//! durable) and `log/mark.rs` (how a disk that has lost data is recognised).
+//! Start reading at [`log::LogStore`] and [`state::StateStore`], then `log/writer.rs` (when an entry is durable) and
+//! `log/mark.rs` (how data loss on a disk is detected).
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -28,7 +28,8 @@ pub use agreement::check_agreement;
 pub use aside::{aside, aside_if};
 pub use error::{FatalHook, OpenError};
 
-/// Without this crate's feature there are no planted bugs anywhere below it: only then this is a constant.
+/// Checks that no dependency has planted bugs enabled unless this crate's `testing` feature is on. With them enabled,
+/// `is_planted` is not `const` and this does not compile.
 #[cfg(not(feature = "testing"))]
 const _: () = assert!(!quorate_state_machine::planted::is_planted(
     quorate_state_machine::planted::Bug::AckBeforeFsync

@@ -1,4 +1,4 @@
-//! A node's data directory: whose it is, that only one process uses it, and where things lie in it.
+//! A node's data directory: its owner, its lock and its layout.
 //!
 //! ```text
 //! IDENTITY     node id, random store id, cluster id once known; never changes afterwards
@@ -13,8 +13,8 @@
 //! incoming/    only while the directory is filled with a backup: see [`seed`]
 //! ```
 //!
-//! The store id tells a disk that was wiped or swapped from the one that voted before: peers learn
-//! it and refuse another one under the same node id.
+//! The store id distinguishes a wiped or swapped disk from the disk that voted before. Peers remember it, and reject a
+//! different store id under the same node id.
 
 mod notes;
 mod seed;
@@ -29,38 +29,38 @@ use self::seed::{NOBODY, Seed};
 use crate::error::OpenError;
 use crate::small_file;
 
-/// The version of the directory's layout and of all that is stored in it: the log is a RocksDB.
+/// Version 1 of the directory's layout and contents, in which the log is stored in RocksDB.
 const VERSION_1: u64 = 1;
-/// The log may be in segments.
+/// Version 2, in which the log may be stored in segments.
 const VERSION: u64 = 2;
 
-/// Longer names are refused, so that the file stays readable.
+/// Longer cluster ids are rejected, so that the IDENTITY file stays readable.
 const CLUSTER_ID_BYTES_MAX: usize = 128;
 
-/// Who a data directory belongs to.
+/// The node and cluster that a data directory belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     pub node_id: u64,
-    /// 128 random bits as 32 hexadecimal digits, made with the directory.
+    /// 128 random bits as 32 hexadecimal digits, generated when the directory is created.
     pub store_id: String,
-    /// None until the node has become part of a cluster.
+    /// `None` until the node has joined a cluster.
     pub cluster_id: Option<String>,
     version: u64,
-    /// A new cluster is to begin with what is here.
+    /// Set if the directory holds the initial state of a new cluster.
     seed: Option<Seed>,
 }
 
-/// An opened, locked data directory. The lock ends with this value or with the process.
+/// An open, locked data directory. The lock is released when this value is dropped or the process exits.
 #[derive(Debug)]
 pub struct NodeDir {
     dir: PathBuf,
-    /// Held for as short as a file is written; never across an await, as nothing here is async.
+    /// Held only while a file is written. Nothing here is async, so it is never held across an await.
     identity: Mutex<Identity>,
     _lock: File,
 }
 
 impl NodeDir {
-    /// Opens the directory of `node_id`, or makes it when it is missing or empty. Empties `tmp/`.
+    /// Opens the directory of `node_id`, or initializes it if it is missing or empty. Clears `tmp/`.
     pub fn open(dir: &Path, node_id: u64) -> Result<NodeDir, OpenError> {
         let during = |what: &'static str| move |error| OpenError::io(format!("{what} {}", dir.display()), error);
         fs::create_dir_all(dir).map_err(during("create"))?;
@@ -75,7 +75,7 @@ impl NodeDir {
                     from,
                 });
             }
-            // Whoever is started with a seed first has it from now on.
+            // The first node that starts with a seed becomes its owner.
             Some(identity) if identity.node_id == NOBODY => {
                 let taken = Identity { node_id, ..identity };
                 save_identity(dir, &taken).map_err(during("write the identity of"))?;
@@ -118,7 +118,7 @@ impl NodeDir {
         })
     }
 
-    /// Whose directory this is. None if that cannot be read. It needs no lock and changes nothing.
+    /// Returns the id of the node that owns `dir`, or `None` if it cannot be read. Takes no lock and changes nothing.
     pub fn node_id_in(dir: &Path) -> Option<u64> {
         small_file::read(&identity_path(dir)).ok()??.get("node")?.parse().ok()
     }
@@ -127,8 +127,8 @@ impl NodeDir {
         self.lock_identity().clone()
     }
 
-    /// Binds the directory to a cluster, durably. Once bound it stays: the same id again changes
-    /// nothing, another one is [`OpenError::OtherCluster`].
+    /// Durably binds the directory to a cluster. The binding is permanent: setting the same id again does nothing, and
+    /// a different id fails with [`OpenError::OtherCluster`].
     pub fn set_cluster_id(&self, id: &str) -> Result<(), OpenError> {
         let what = || format!("write the cluster id of {}", self.dir.display());
         if id.is_empty() || id.len() > CLUSTER_ID_BYTES_MAX || !id.bytes().all(|b| b.is_ascii_graphic()) {
@@ -158,12 +158,12 @@ impl NodeDir {
         }
     }
 
-    /// The log may have to stay a RocksDB.
+    /// Returns whether the directory is still at version 1, in which case the log may have to stay in RocksDB.
     pub fn is_format_1(&self) -> bool {
         self.lock_identity().version == VERSION_1
     }
 
-    /// From now on builds that know format 1 only refuse the directory.
+    /// Upgrades the directory to version 2. Builds that only know format 1 refuse to open it afterwards.
     pub fn leave_format_1(&self) -> Result<(), OpenError> {
         let mut identity = self.lock_identity();
         if identity.version < VERSION {
@@ -198,20 +198,20 @@ impl NodeDir {
         self.dir.join("files")
     }
 
-    /// For snapshots on their way in or out: on the same file system as `state/`, so that they can
-    /// be linked and renamed.
+    /// Returns the directory for incoming and outgoing snapshots. It is on the same file system as `state/`, so files
+    /// can be hard-linked and renamed.
     pub fn tmp_dir(&self) -> PathBuf {
         self.dir.join("tmp")
     }
 
-    /// Bytes that the node may still write to this file system.
+    /// Returns the free space that is available to the node on this file system.
     pub fn free_bytes(&self) -> io::Result<u64> {
         let stat = nix::sys::statvfs::statvfs(&self.dir)?;
         Ok(stat.blocks_available().saturating_mul(stat.fragment_size()))
     }
 
-    /// Bytes below `tmp/` that are there only: a snapshot shares its files with the state by hard links
-    /// until the state has rewritten its own.
+    /// Returns the size of the files below `tmp/` that have no other hard link. A snapshot shares its files with the
+    /// state until the state rewrites them.
     pub fn unshared_tmp_bytes(&self) -> u64 {
         small_file::unshared_bytes(&self.tmp_dir())
     }
@@ -323,7 +323,7 @@ mod tests {
         );
     }
 
-    /// What older programs have written must stay readable: this form never changes.
+    /// Files written by older builds must stay readable, so this format must never change.
     #[test]
     fn golden_identity() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,7 +1,7 @@
-//! Small files that are replaced whole: written beside, synced, renamed, the directory synced. A
+//! Small files that are replaced atomically: write a temporary file, sync it, rename it, and sync the directory. A
 //! crash leaves the old contents or the new, never a mixture.
 //!
-//! Their contents are lines of `name value` that people can read, and a last line with a checksum.
+//! Each file consists of human-readable `name value` lines, followed by a line with a checksum.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirEntry, File};
@@ -32,8 +32,8 @@ pub(crate) fn replace(path: &Path, lines: &[(&str, String)]) -> io::Result<()> {
     sync_dir(path.parent().unwrap_or(Path::new(".")))
 }
 
-/// The lines of `path`; none if there is no such file, an error of kind `InvalidData` if it is
-/// damaged. Removes what an interrupted [`replace`] left behind.
+/// Reads the lines of `path`, and deletes the temporary file of an interrupted [`replace`]. Returns `None` if the file
+/// does not exist. Fails with `InvalidData` if it is damaged.
 pub(crate) fn load(path: &Path) -> io::Result<Option<Lines>> {
     match fs::remove_file(beside(path)) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -42,7 +42,7 @@ pub(crate) fn load(path: &Path) -> io::Result<Option<Lines>> {
     read(path)
 }
 
-/// As [`load`], but it changes nothing.
+/// Like [`load`], but changes nothing on disk.
 pub(crate) fn read(path: &Path) -> io::Result<Option<Lines>> {
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -72,7 +72,7 @@ fn beside(path: &Path) -> PathBuf {
     with_suffix(path, ".new")
 }
 
-/// `path` with `suffix` at the end of its name.
+/// Returns `path` with `suffix` appended to its file name.
 pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
@@ -89,7 +89,8 @@ pub(crate) fn sync_tree(dir: &Path) -> io::Result<()> {
     sync_tree_except(dir, |_| Ok(false))
 }
 
-/// As [`sync_tree`], without the bytes of those files that are durable already. Their names are made durable.
+/// Like [`sync_tree`], but skips the contents of files for which `durable` returns `true`. Their names are still made
+/// durable.
 pub(crate) fn sync_tree_except(dir: &Path, durable: impl Fn(&DirEntry) -> io::Result<bool> + Copy) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
@@ -102,7 +103,7 @@ pub(crate) fn sync_tree_except(dir: &Path, durable: impl Fn(&DirEntry) -> io::Re
     sync_dir(dir)
 }
 
-/// Bytes of the files below `dir`; files that vanish while it looks count nothing.
+/// Returns the total size of the files below `dir`. Files that disappear during the scan count as zero.
 pub(crate) fn tree_bytes(dir: &Path) -> u64 {
     let Ok(entries) = fs::read_dir(dir) else { return 0 };
     entries
@@ -115,7 +116,7 @@ pub(crate) fn tree_bytes(dir: &Path) -> u64 {
         .sum()
 }
 
-/// The bytes of files below `dir` that have no other name anywhere.
+/// Returns the total size of the files below `dir` that have no other hard link.
 pub(crate) fn unshared_bytes(dir: &Path) -> u64 {
     use std::os::unix::fs::MetadataExt;
     let Ok(entries) = fs::read_dir(dir) else { return 0 };
@@ -129,7 +130,7 @@ pub(crate) fn unshared_bytes(dir: &Path) -> u64 {
         .sum()
 }
 
-/// Removes `dir` and all below it; it may be missing.
+/// Removes `dir` and its contents. A missing directory is not an error.
 pub(crate) fn remove_tree(dir: &Path) -> io::Result<()> {
     match fs::remove_dir_all(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -137,9 +138,10 @@ pub(crate) fn remove_tree(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Whether files of this directory can be written past the page cache. Those of some file systems cannot: in memory, over a network.
+/// Returns whether files in `dir` support direct IO, which bypasses the page cache. Some in-memory and network file
+/// systems do not.
 pub(crate) fn takes_direct_io(dir: &Path) -> bool {
-    // A file without a name: nothing is left behind.
+    // `O_TMPFILE` creates an unnamed file, so nothing is left behind.
     let flags = OFlag::O_TMPFILE | OFlag::O_DIRECT;
     File::options().write(true).custom_flags(flags.bits()).open(dir).is_ok()
 }
@@ -148,7 +150,8 @@ pub(crate) fn takes_direct_io(dir: &Path) -> bool {
 mod tests {
     use super::*;
 
-    /// What it says of a directory that is there is the file system's business; RocksDB opens no log where it says yes in vain.
+    /// The result for an existing directory depends on the file system, so it is not checked. A wrong `true` would keep
+    /// RocksDB from opening the log.
     #[test]
     fn what_is_no_directory_takes_no_direct_io() {
         let dir = tempfile::tempdir().unwrap();
@@ -185,7 +188,7 @@ mod tests {
         assert!(!beside(&path).exists());
     }
 
-    /// A file that cannot be opened shows which ones are.
+    /// Uses dangling symlinks, which cannot be opened, to detect which files are synced.
     #[test]
     fn what_is_durable_already_is_not_synced_again_in_any_folder() {
         let dir = tempfile::tempdir().unwrap();

@@ -1,9 +1,9 @@
-//! Nodes of a cluster write the same, so memtables of one size would be full on all of them at the same moment, and all
-//! nodes would write tables at once: so they seldom do.
+//! Randomizes the size of memtables. All nodes of a cluster write the same data, so memtables of equal size would fill
+//! up, and be flushed, on all nodes at the same moment.
 
 use rand::{Rng, RngExt};
 
-/// The size of a memtable: up to a quarter less than what was asked for, by lot.
+/// Returns `bytes` reduced at random by up to a quarter.
 pub(crate) fn uneven(bytes: usize, dice: &mut impl Rng) -> usize {
     dice.random_range(bytes - bytes / 4..=bytes)
 }

@@ -1,7 +1,9 @@
-//! Files with a checksum after each block. tantivy trusts what it reads: damage would give wrong results, or a panic on
-//! one of its threads, which ends the process. So would a mapped file that is cut or cannot be read.
+//! Files with a checksum after each block. tantivy trusts the bytes that it reads, so damage would cause wrong results
+//! or a panic on one of its threads, which aborts the process. A memory-mapped file that is truncated or unreadable
+//! would also kill the process.
 //!
-//! The last block is always shorter than the others, if need be empty, so a file that was cut is noticed at once.
+//! The last block is always shorter than the others, and may be empty, so a truncated file is detected when it is
+//! opened.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -39,7 +41,7 @@ impl BlockWriter {
         Ok(())
     }
 
-    /// Does not sync: the log's own syncs would wait for it.
+    /// Writes the last block. Does not sync, because that would delay the syncs of the Raft log.
     pub(crate) fn finish(&mut self) -> io::Result<()> {
         self.end_block()?;
         self.file.flush()
@@ -58,7 +60,7 @@ impl BlockWriter {
 pub(crate) struct BlockReader {
     file: File,
     stored_bytes: usize,
-    /// Without the checksums.
+    /// The length of the data, without the checksums.
     pub(crate) bytes: usize,
 }
 
@@ -79,7 +81,8 @@ impl BlockReader {
         Ok(reader)
     }
 
-    /// The whole blocks that the range lies in, and where they begin.
+    /// Reads and verifies the blocks that contain `range`. Returns the offset of the first block and the data of all of
+    /// them.
     pub(crate) fn read_around(&self, range: Range<usize>) -> io::Result<(usize, Vec<u8>)> {
         if range.start > range.end || range.end > self.bytes {
             return Err(damaged());

@@ -1,4 +1,5 @@
-//! The folder of the index, as tantivy sees it. Its files are those of `blocks`: checked, never mapped, never synced.
+//! The index directory, as a tantivy `Directory`. Its files have checksums (see `blocks`) and are never memory-mapped
+//! or synced.
 
 use std::io::{self, BufWriter, Write};
 use std::ops::Range;
@@ -19,16 +20,17 @@ use tantivy::{Directory, HasLen};
 
 use crate::blocks::{BlockReader, BlockWriter};
 
-/// tantivy's list of the files that it may remove, which it writes anew for each new file. Here they all are its own,
-/// so the folder itself is the list.
+/// The file in which tantivy lists the files that it may delete. tantivy rewrites it for every new file. All files here
+/// belong to tantivy, so the list is not stored but generated from the directory's contents.
 const OWN_FILES: &str = ".managed.json";
-/// Dictionaries and columns, which each search reads whole.
+/// The extensions of cached files: dictionaries and columns, which every search reads in full.
 const CACHED: [&str; 3] = ["term", "fast", "fieldnorm"];
-/// What does not fit is read again.
+/// The size of the cache. Evicted data is read from disk again.
 const CACHE_BYTES_MAX: u64 = 128 << 20;
-/// So few that the cache is not split into parts, each too small for a column.
+/// The estimated number of cache items. It is low so that the cache is not split into shards too small for a column.
 const CACHE_ITEMS: usize = 32;
-/// Up to this size an open file remembers what it has read last: a merge reads it in order, a few bytes at a time.
+/// The largest read whose blocks an open file keeps for the next read. A merge reads sequentially, a few bytes at a
+/// time.
 const SMALL_BYTES: usize = 8 << 10;
 
 #[derive(Clone)]
@@ -36,7 +38,7 @@ pub(crate) struct Folder(Arc<Inner>);
 
 struct Inner {
     dir: PathBuf,
-    /// Only to lock, find and remove files.
+    /// Used only to lock, find and delete files.
     plain: MmapDirectory,
     cache: Cache<Piece, OwnedBytes, ByLength>,
     is_closed: AtomicBool,
@@ -56,7 +58,7 @@ impl Weighter<Piece, OwnedBytes> for ByLength {
 
 impl Folder {
     pub(crate) fn open(dir: &Path) -> tantivy::Result<Self> {
-        // Not its parents: a data directory that is gone must stay gone.
+        // Do not create its parents, so that a deleted data directory is not created again.
         if !dir.is_dir() {
             fs::create_dir(dir)?;
         }
@@ -69,12 +71,14 @@ impl Folder {
         })))
     }
 
-    /// Reads and writes fail from now on. That ends merges, and keeps them out of the next index in this place.
+    /// Makes all further reads and writes fail. This stops running merges, so they cannot write into the next index in
+    /// this directory.
     pub(crate) fn close(&self) {
         self.0.is_closed.store(true, Ordering::Relaxed);
     }
 
-    /// Something has failed for want of space, memory or descriptors, which says nothing against what is stored.
+    /// Returns whether an operation failed for lack of disk space, memory or file descriptors. Such a failure does not
+    /// mean that the index is damaged.
     pub(crate) fn was_starved(&self) -> bool {
         self.0.was_starved.load(Ordering::Relaxed)
     }
@@ -84,7 +88,7 @@ impl Folder {
     }
 
     pub(crate) fn bytes(&self) -> u64 {
-        // A file may go while it is looked at.
+        // A file may be deleted during the listing, so errors are ignored.
         let files = fs::read_dir(&self.0.dir).into_iter().flatten().flatten();
         files
             .filter_map(|file| file.metadata().ok())
@@ -131,7 +135,7 @@ impl Directory for Folder {
     fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
         let file = self.attempt(|| BlockReader::open(&self.0.dir.join(path)));
         Ok(Arc::new(Reading {
-            // Also if it is missing: tantivy would do without some files.
+            // Report a missing file as an IO error too. Otherwise tantivy would silently continue without some files.
             file: file.map_err(|error| OpenReadError::wrap_io_error(error, path.to_owned()))?,
             folder: self.clone(),
             path: path.to_owned(),
@@ -212,7 +216,7 @@ struct Reading {
     file: BlockReader,
     folder: Folder,
     path: PathBuf,
-    /// The blocks of the last small read, and where they begin. Held for one such read.
+    /// The offset and data of the blocks of the last small read. Locked for the duration of one such read.
     last: Mutex<(usize, OwnedBytes)>,
 }
 
@@ -255,7 +259,7 @@ impl Write for Writing {
         Ok(bytes.len())
     }
 
-    /// Nobody reads a file before it is finished.
+    /// Does nothing, because no file is read before it is finished.
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }

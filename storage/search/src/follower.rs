@@ -1,4 +1,5 @@
-//! The thread that keeps the index near the state. It works in large steps, seldom, unless a search waits.
+//! The thread that keeps the index up to date with the state. It works in large, infrequent steps, unless a search is
+//! waiting.
 
 use std::fs;
 use std::sync::Arc;
@@ -17,15 +18,16 @@ use crate::step::{Mark, step};
 use crate::writer::Writer;
 
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// After a commit the follower rests four times as long as it took, within these bounds. Searches that come meanwhile
-/// share the next one.
+/// The bounds of the pause after a commit, which otherwise lasts four times as long as the step and its commit took.
+/// Searches that arrive during the pause share the next commit.
 const REST_MIN: Duration = Duration::from_millis(50);
 const REST_MAX: Duration = Duration::from_millis(400);
-/// If no message changes, the mark is stored this often, so that the journal still reaches it after a restart.
+/// How often the index's progress is stored while no message changes. This keeps the stored revision within the
+/// journal, so that a restart does not force a rebuild.
 const MARK_EVERY: Duration = Duration::from_secs(600);
-/// A step begins only with so much room on the disk.
+/// The free disk space that a step needs before it starts.
 const STEP_BYTES: u64 = 16 << 20;
-/// The pause after a failure doubles between these two.
+/// The bounds of the backoff after a failure. It doubles each time.
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 
@@ -35,7 +37,8 @@ pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
     loop {
         let (began, mut folder) = (Instant::now(), None);
         let Err(failure) = caught(|| {
-            // Until then the node may go back to a build that would leave the folder as it is, redacted words included.
+            // Wait for the cluster version that has the journal. Before that, the node could be downgraded to a build
+            // that ignores the index, which would leave the words of redacted messages on disk.
             while now(shared)?.version < JOURNAL {
                 let _ = woken.recv_timeout(LOOK_EVERY);
             }
@@ -53,14 +56,14 @@ pub(crate) fn run(shared: &Shared, woken: &Receiver<()>) {
             return;
         }
         if matches!(failure, Failure::Unusable(_)) && !folder.is_some_and(|folder| folder.was_starved()) {
-            tracing::warn!(reason = %failure, "the search index is built again");
+            tracing::warn!(reason = %failure, "the search index is unusable and will be rebuilt");
             if let Err(error) = fs::remove_dir_all(dir)
                 && dir.exists()
             {
                 tracing::warn!(%error, dir = %dir.display(), "failed to remove the search index");
             }
         } else {
-            tracing::warn!(reason = %failure, "the search index is closed for a while");
+            tracing::warn!(reason = %failure, "the search index is temporarily closed");
         }
         if began.elapsed() >= PAUSE_MAX {
             pause = PAUSE_MIN;
@@ -85,14 +88,15 @@ fn follow(shared: &Shared, woken: &Receiver<()>, folder: Folder) -> Result<std::
         }
         let now = now(shared)?;
         if !mark.fits(&options.owner, &now) {
-            return Err(Failure::Unusable("it is of another store, epoch or format".to_owned()));
+            return Err(Failure::Unusable("it is for another store, epoch or format".to_owned()));
         }
         let behind = now.revision.0.saturating_sub(mark.revision);
         let is_pressing = behind >= options.behind_changes_max
             || current_at.elapsed() >= options.behind_max
             || shared.wanted.load(Ordering::Relaxed) > mark.revision;
         let is_due = !mark.is_built() || (behind > 0 && is_pressing);
-        // After a crash the state may lack messages that the mark has passed. Building must not go past them.
+        // After a crash the state may be behind the index. Wait until it has caught up, or the initial build would skip
+        // the messages that the state still lacks.
         let steps = is_due && now.revision.0 >= mark.revision && shared.has_room_for(STEP_BYTES);
         let (began, mut commits) = (Instant::now(), false);
         if steps {
@@ -100,7 +104,7 @@ fn follow(shared: &Shared, woken: &Receiver<()>, folder: Folder) -> Result<std::
             step(shared, &mut writer, &mut mark, now.revision)?;
             commits = writer.has_changes || (writer.messages() > 0 && stored_at.elapsed() >= MARK_EVERY);
             if commits {
-                writer.commit(&serde_json::to_string(&mark).expect("a mark is numbers and text"))?;
+                writer.commit(&serde_json::to_string(&mark).expect("a mark always serializes"))?;
                 stored_at = Instant::now();
             }
             if mark.is_built() && !was_built {
@@ -128,7 +132,7 @@ fn follow(shared: &Shared, woken: &Receiver<()>, folder: Folder) -> Result<std::
         if is_current && commits {
             std::thread::sleep((began.elapsed() * 4).clamp(REST_MIN, REST_MAX));
         } else if is_current || !steps {
-            // Woken or not, there is a reason to look.
+            // Check the state again after a wake-up or a time-out alike.
             let _ = woken.recv_timeout(LOOK_EVERY);
         }
     }

@@ -1,4 +1,5 @@
-//! The messages that one step takes out of the index, as one query: thousands cost no more than one of the same room.
+//! A single query that matches all messages that one step deletes from the index. Deleting thousands of messages of a
+//! room costs no more than deleting one.
 
 use std::collections::BTreeSet;
 

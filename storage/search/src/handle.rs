@@ -1,5 +1,5 @@
-//! What the node has of its index. All work on files is done by threads that nobody waits for without a bound, so a
-//! disk that hangs holds up neither requests nor the node's end.
+//! The node's handle to its search index. All file IO runs on separate threads, and every wait for them has a time-out,
+//! so a hanging disk blocks neither requests nor shutdown.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
@@ -17,38 +17,41 @@ use crate::follower;
 use crate::index::Index;
 use crate::ranking::{Request, Suggested, rank};
 
-/// Searches that read the index at once. Others wait their turn, and then are [`Busy`].
+/// The maximum number of searches that read the index at once. Others wait, and fail with [`Busy`] after a time-out.
 const AT_WORK_MAX: usize = 2;
-/// Searches at work or waiting. One more is [`Busy`], so that searches do not take the places of all other reads.
+/// The maximum number of running and waiting searches. Further ones fail with [`Busy`], so that searches cannot use up
+/// the permits that other reads need.
 const ADMITTED_MAX: usize = 256;
-/// Callers are spread over so many lanes. Each has one search at work, so that one caller cannot keep out all others.
+/// The number of queues that callers are spread over. Each runs one search at a time, so one caller cannot starve the
+/// others.
 const LANES: usize = 64;
 const LANE_ADMITTED_MAX: usize = 32;
-/// For each of: the index catches up, the search gets its turn, the index is read.
+/// The time limit for each stage of a search: waiting for the index to catch up, waiting for a permit, and reading the
+/// index.
 const STAGE_MAX: Duration = Duration::from_secs(2);
 
 /// The node whose messages are indexed.
 pub trait Source: Send + Sync + 'static {
-    /// Shows one snapshot of the state to `look`.
+    /// Calls `look` with one snapshot of the state.
     fn read(&self, look: &mut dyn FnMut(&dyn View));
 
-    /// Whether the index may take so much more of the disk. If not, it waits.
+    /// Returns whether the index may use `bytes` more disk space. If not, indexing waits.
     fn has_room_for(&self, bytes: u64) -> bool;
 }
 
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// Belongs to the index alone, which removes whatever else is in it.
+    /// The index's own directory. Any other files in it are deleted.
     pub dir: PathBuf,
-    /// Names the store. An index that was made for another one is built again.
+    /// Identifies the store. An index that was built for another store is rebuilt.
     pub owner: String,
     pub space: SpaceId,
-    /// While nobody searches, the index catches up after this time or so many changes.
+    /// While no search is waiting, the index catches up after this time or after `behind_changes_max` changes.
     pub behind_max: Duration,
     pub behind_changes_max: u64,
-    /// Messages after which a commit is made. At least 1.
+    /// The number of messages after which a step commits. At least 1.
     pub step_messages: u64,
-    /// How often files are written again that have words of messages which are gone or edited.
+    /// How often to rewrite the files that still contain words of deleted or edited messages.
     pub scrub_every: Duration,
 }
 
@@ -72,19 +75,20 @@ pub struct Status {
     pub messages: u64,
     pub disk_bytes: u64,
     pub behind_changes: u64,
-    /// How often the index was closed or thrown away since the start.
+    /// How often the index was closed or discarded since the node started.
     pub failures: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("too many searches wait on this node")]
+#[error("too many searches are waiting on this node")]
 pub struct Busy;
 
-/// The index follows its source until this is dropped. The drop lets go of the source, and waits for no file.
+/// Keeps the index up to date with its source until dropped. Dropping it releases the source and does not wait for file
+/// IO.
 pub struct Running(Search);
 
 impl Running {
-    /// Fails only if no thread can be started.
+    /// Starts the indexing thread. Fails only if the thread cannot be spawned.
     pub fn start(options: Options, source: impl Source) -> io::Result<Self> {
         let (wake, woken) = sync_channel(1);
         let shared = Arc::new(Shared {
@@ -126,7 +130,8 @@ impl Search {
         self.0.shown.borrow().status
     }
 
-    /// Has the index catch up with `position`, and asks it. Returns well before the deadline, with what it has by then.
+    /// Lets the index catch up with `position`, then searches it. Returns well before `deadline`, with the results
+    /// found by then.
     pub async fn suggest(&self, request: Request, position: Position, deadline: Instant) -> Result<Suggested, Busy> {
         let shared = self.0.clone();
         let (lane, all) = (&self.0.lanes[request.scope.caller.0 as usize % LANES], &self.0.all);
@@ -174,10 +179,11 @@ impl Search {
     }
 }
 
-/// What searches and the follower share.
+/// The state shared by searches and the indexing thread.
 pub(crate) struct Shared {
     pub(crate) options: Options,
-    /// None: stopped. Held for one read of the state, so that none is under way when the process ends.
+    /// `None` once stopped. Locked during each read of the state, so that no read is in progress when the process
+    /// exits.
     source: RwLock<Option<Box<dyn Source>>>,
     pub(crate) shown: watch::Sender<Shown>,
     /// The highest revision that a search has waited for.
@@ -214,7 +220,7 @@ impl Queue {
 pub(crate) struct Shown {
     pub(crate) index: Option<Arc<Index>>,
     pub(crate) at: (Epoch, Revision),
-    /// It will not catch up in a moment, so nobody waits for it.
+    /// Whether the index is unable to catch up soon. Searches then do not wait for it.
     pub(crate) is_late: bool,
     pub(crate) status: Status,
 }
@@ -247,20 +253,20 @@ impl Shared {
     }
 
     fn wake(&self) {
-        // If the channel is full, the follower is about to wake anyway.
+        // If the channel is full, the indexing thread is about to wake anyway.
         let _ = self.wake.try_send(());
     }
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Failure {
-    #[error("the node stops")]
+    #[error("the node is shutting down")]
     Stopped,
     #[error("failed to read the state: {0}")]
     State(Fatal),
     #[error("failed to start a thread")]
     NoThread,
-    /// The index itself is at fault.
+    /// The index itself is damaged or does not match the state.
     #[error("{0}")]
     Unusable(String),
 }
@@ -275,7 +281,8 @@ impl From<tantivy::TantivyError> for Failure {
     }
 }
 
-/// The index is thrown away after a panic, so nobody sees what was left half done.
+/// Runs `work` and turns a panic into a failure. The index is discarded after a panic, so half-finished changes are
+/// never visible.
 pub(crate) fn caught<T>(work: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|_| Err(Failure::Unusable("a thread panicked".to_owned())))
 }

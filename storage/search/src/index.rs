@@ -1,4 +1,4 @@
-//! An open index: what it holds of a message, and what searches read it with.
+//! An open index: the fields that it stores for each message, and the searcher that reads them.
 
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
@@ -12,18 +12,19 @@ use crate::words::Splitter;
 
 pub(crate) const WORDS: Field = Field::from_field_id(0);
 pub(crate) const ROOM: Field = Field::from_field_id(1);
-/// The numbers of a message, which follow its words. There is no term for its id: a new term for each message is dear.
+/// The numeric fields of a message, which follow the words field. A message's id is not indexed as a term, because a
+/// new term for every message is expensive.
 pub(crate) const COLUMNS: [&str; 4] = ["room", "seq", "sender", "sent_at_ms"];
 const SPLITTER: &str = "words";
-/// So long after the last search, its memory is given back.
+/// How long the searcher and the file cache stay in memory after the last search.
 const READER_KEPT: Duration = Duration::from_secs(30);
 
 pub(crate) struct Index {
     pub(crate) inner: tantivy::Index,
     pub(crate) folder: Folder,
-    /// What a search has found wrong with it, for the follower.
+    /// An error that a search found in the index. The indexing thread acts on it.
     pub(crate) fault: OnceLock<String>,
-    /// Held while a searcher is opened, so that none is kept that is older than the last commit.
+    /// Locked while a searcher is opened, so that a searcher older than the last commit is never cached.
     reader: Mutex<Reader>,
 }
 
@@ -49,12 +50,12 @@ impl Index {
             reader: Mutex::default(),
         };
         index.remove_unused()?;
-        // Finds files that are missing or cut, as after a loss of power.
+        // Detects missing or truncated files, for example after a power loss.
         index.open_searcher()?;
         Ok(index)
     }
 
-    /// Shows the last commit.
+    /// Returns a searcher over the last commit.
     pub(crate) fn searcher(&self) -> tantivy::Result<Searcher> {
         let mut reader = self.reader();
         reader.used = Some(Instant::now());
@@ -64,7 +65,7 @@ impl Index {
         }
     }
 
-    /// After a commit or a merge.
+    /// Drops the cached searcher. Call this after a commit or a merge.
     pub(crate) fn drop_searcher(&self) {
         self.reader().searcher = None;
     }
@@ -77,7 +78,7 @@ impl Index {
         }
     }
 
-    /// Removes the files that the last commit does not name. Only while nothing is written.
+    /// Deletes the files that the last commit does not refer to. Must not be called while the index is being written.
     pub(crate) fn remove_unused(&self) -> tantivy::Result<()> {
         let mut used = self.inner.load_metas()?.list_segment_files();
         used.insert("meta.json".into());
@@ -108,7 +109,7 @@ fn schema() -> Schema {
     schema.build()
 }
 
-/// Messages on their way into the index.
+/// Messages that are waiting to be added to the index.
 #[derive(Default)]
 pub(crate) struct Batch {
     pub(crate) documents: Vec<TantivyDocument>,

@@ -1,9 +1,11 @@
 //! The search index of one node: which words are in which messages (docs/adr/0020-search.md).
 //!
-//! It is made from the node's state and can always be made again. It holds no texts and does not know who may read what:
-//! it suggests messages, which the caller then reads from the state. Only this crate uses tantivy.
+//! The index is built from the node's state and can always be rebuilt. It stores no message texts and knows nothing
+//! about permissions. It only suggests messages, which the caller then reads from the state. Only this crate uses
+//! tantivy.
 //!
-//! Start reading at `handle` (what a search does) and `follower` (how the index keeps up). `words` says what is found.
+//! Start reading at `handle` (how a search runs) and `follower` (how the index stays up to date). `words` defines how a
+//! text is split into words.
 
 mod blocks;
 mod folder;

@@ -14,9 +14,10 @@ use tantivy::{DocId, DocSet, Searcher, SegmentReader, TERMINATED, Term};
 use crate::index::{COLUMNS, WORDS};
 use crate::wanted::Wanted;
 
-/// Each takes memory and time. Further words of a query are only looked for in the texts of what is suggested.
+/// The maximum number of query words that are looked up in the index, as each costs memory and time. Further words are
+/// only checked against the texts of the suggested messages.
 const WORDS_LOOKED_UP_MAX: usize = 32;
-/// The clock is read once in so many matches.
+/// The number of matches between two checks of the deadline.
 const CLOCK_EVERY: u32 = 1024;
 
 #[derive(Debug, Clone)]
@@ -25,7 +26,7 @@ pub struct Request {
     pub scope: Scope,
     pub sent_at_ms: Range<u64>,
     pub order: Order,
-    /// Where the page before has ended.
+    /// The rank at which the previous page ended.
     pub below: Option<Rank>,
     pub limit: usize,
 }
@@ -36,10 +37,11 @@ pub enum Order {
     Newest,
 }
 
-/// The highest comes first. It depends on the message and the query alone, so it is the same on every node.
+/// The sort key of a result, highest first. It depends only on the message and the query, so it is the same on every
+/// node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Rank {
-    /// 0 with [`Order::Newest`], and only then.
+    /// 0 if and only if the order is [`Order::Newest`].
     pub score: u64,
     pub sent_at_ms: u64,
     pub id: MessageId,
@@ -48,14 +50,14 @@ pub struct Rank {
 #[derive(Debug, Default)]
 pub struct Suggested {
     pub ranks: Vec<Rank>,
-    /// False: the index lacks messages, or the time was up.
+    /// `false` if the index lacks messages or the search ran out of time.
     pub complete: bool,
 }
 
 pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> tantivy::Result<Suggested> {
     let weights = weights(searcher, request)?;
     let (mut best, mut complete) = (BinaryHeap::new(), true);
-    // Small segments are mostly new, so what comes after them seldom displaces anything.
+    // Start with the small segments. They mostly hold new messages, so later segments seldom displace their results.
     for segment in searcher.segment_readers().iter().rev() {
         complete = complete && Instant::now() < until && collect(segment, &weights, request, until, &mut best)?;
     }
@@ -63,7 +65,7 @@ pub(crate) fn rank(searcher: &Searcher, request: &Request, until: Instant) -> ta
     Ok(Suggested { ranks, complete })
 }
 
-/// One for each phrase.
+/// Returns one tantivy `Weight` for each phrase of the query.
 fn weights(searcher: &Searcher, request: &Request) -> tantivy::Result<Vec<Box<dyn Weight>>> {
     let scoring = match request.order {
         Order::Best => EnableScoring::enabled_from_statistics_provider(&UsualChat, searcher),
@@ -85,7 +87,7 @@ fn weights(searcher: &Searcher, request: &Request) -> tantivy::Result<Vec<Box<dy
     Ok(weights)
 }
 
-/// False: the time was up.
+/// Adds the matches in `segment` to `best`. Returns `false` if it ran out of time.
 fn collect(
     segment: &SegmentReader,
     weights: &[Box<dyn Weight>],
@@ -111,7 +113,7 @@ fn collect(
                 && request.sent_at_ms.contains(&sent_at_ms)
             {
                 let score = match request.order {
-                    // Whole numbers, whose sum does not depend on their order.
+                    // Use integers, because a sum of floats depends on the order of its terms.
                     Order::Best => phrases.iter_mut().map(|phrase| (phrase.score() * 1e4) as u64 + 1).sum(),
                     Order::Newest => 0,
                 };
@@ -141,7 +143,7 @@ fn offer(best: &mut BinaryHeap<Reverse<Rank>>, request: &Request, rank: Rank) {
     }
 }
 
-/// Moves the phrases on until all stand at the same message.
+/// Advances the scorers until all are at the same message, and returns that message.
 fn next_in_all(phrases: &mut [Box<dyn Scorer>]) -> Option<DocId> {
     loop {
         let furthest = phrases.iter().map(|phrase| phrase.doc()).max();
@@ -153,8 +155,8 @@ fn next_in_all(phrases: &mut [Box<dyn Scorer>]) -> Option<DocId> {
     }
 }
 
-/// BM25 with fixed statistics: a message has 12 words, and all words are equally rare. The real ones would move the
-/// ranks between two pages, and tell how often a word is said in rooms that the caller may not read.
+/// Fixed statistics for BM25: every message has 12 words, and all words are equally rare. Real statistics would change
+/// the ranks between two pages, and would reveal how often a word occurs in rooms that the caller may not read.
 struct UsualChat;
 
 impl Bm25StatisticsProvider for UsualChat {

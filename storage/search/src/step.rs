@@ -1,7 +1,8 @@
-//! One step of the index towards the state: a stretch of the journal and, while it is built, a stretch of all messages.
+//! One indexing step. It processes a part of the journal and, during the initial build, also a part of the existing
+//! messages.
 //!
-//! Texts are read as they are now, which may be later than the step's end. That does no harm: the journal names each such
-//! change again, and the message is then taken out and put in once more.
+//! A step reads the current text of a message, which may be newer than the step's last revision. This is harmless: the
+//! journal also lists the newer change, so a later step removes the message and adds it again.
 
 use std::ops::Range;
 
@@ -15,20 +16,22 @@ use crate::handle::{Failure, Shared};
 use crate::index::Batch;
 use crate::writer::Writer;
 
-/// An index of another format is built again. Raise it when words or fields change.
+/// The version of the index format. An index with another version is rebuilt. Increase it when word splitting or fields
+/// change.
 const FORMAT: u32 = 1;
-/// Messages that are read from one view, 16 MiB at most. The node's shutdown waits for one such read.
+/// The number of messages read from one view (at most 16 MiB). The node's shutdown waits for one such read.
 const READ_AT_ONCE: u64 = 256;
 const END: MessageId = (RoomId(u64::MAX), Seq(u64::MAX));
 
-/// What the index holds: the messages up to `revision` that lie before `unread`. It is stored with each commit.
+/// The progress of the index, stored with each commit. The index contains the messages up to `revision` whose ids are
+/// below `unread`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Mark {
     format: u32,
     owner: String,
     pub(crate) epoch: u32,
     pub(crate) revision: u64,
-    /// Room and seq. None: the index is built.
+    /// The room and seq at which the initial build continues. `None` if the build is complete.
     unread: Option<(u64, u64)>,
 }
 
@@ -43,7 +46,8 @@ impl Mark {
         }
     }
 
-    /// It may be ahead of the state, which applies the same entries again after a crash.
+    /// Returns whether the index has this format, store and epoch. The revision is not compared: after a crash the
+    /// index may be ahead of the state, which then applies the same entries again.
     pub(crate) fn fits(&self, owner: &str, now: &Standing) -> bool {
         (self.format, self.owner.as_str(), self.epoch) == (FORMAT, owner, now.epoch.0)
     }
@@ -53,7 +57,7 @@ impl Mark {
     }
 }
 
-/// Moves the mark on, and leaves the commit to the caller.
+/// Indexes the next changes and advances `mark`. The caller commits.
 pub(crate) fn step(shared: &Shared, writer: &mut Writer, mark: &mut Mark, towards: Revision) -> Result<(), Failure> {
     let (space, count_max) = (shared.options.space, shared.options.step_messages);
     let mut stale = Stale {
@@ -62,7 +66,7 @@ pub(crate) fn step(shared: &Shared, writer: &mut Writer, mark: &mut Mark, toward
     };
     while stale.through < towards && stale.count < count_max {
         if !shared.read(|view| stale.read_on(view, space, count_max))? {
-            return Err(Failure::Unusable("the journal does not reach back to it".to_owned()));
+            return Err(Failure::Unusable("it is older than the start of the journal".to_owned()));
         }
     }
 
@@ -100,13 +104,13 @@ pub(crate) fn step(shared: &Shared, writer: &mut Writer, mark: &mut Mark, toward
 struct Copier<'a> {
     shared: &'a Shared,
     writer: &'a mut Writer,
-    /// Later messages come with a later step.
+    /// Messages created after this revision are left to a later step.
     through: Revision,
     batch: Batch,
 }
 
 impl Copier<'_> {
-    /// Returns where to go on, if the range may have more than `left` messages.
+    /// Adds up to `left` messages of `range` to the index. Returns the id to continue at, if the range may have more.
     fn copy(&mut self, mut range: Range<MessageId>, mut left: u64) -> Result<Option<MessageId>, Failure> {
         let (shared, through) = (self.shared, self.through);
         while left > 0 {

@@ -1,4 +1,4 @@
-//! What somebody searches for, and where a text has it. Every text is a valid query.
+//! Parses a search query and finds its matches in a text. Every string is a valid query.
 
 use std::ops::Range;
 
@@ -7,16 +7,17 @@ use tantivy::tokenizer::Token;
 use crate::words::words;
 
 const QUOTES: [char; 9] = ['"', '“', '”', '„', '«', '»', '「', '」', '\u{ff02}'];
-/// Outside quotes these count as blanks. Forms of the web write a blank as `+`.
+/// Characters that count as spaces outside quotes. HTML forms encode a space as `+`.
 const BLANKS: [char; 4] = ['+', ',', '\u{ff0c}', '、'];
 const EXCERPT_CHARS: usize = 200;
-/// How much of a longer text is shown before the first match.
+/// The number of characters before the first match that the excerpt of a long text shows.
 const LEAD_CHARS: usize = 40;
 
-/// Words, each with its distance from the first. Never empty.
+/// A list of words, each with its position relative to the first. Never empty.
 pub(crate) type Phrase = Vec<(usize, String)>;
 
-/// A message must have all of its phrases. A phrase is what stands in quotes or between blanks: `tea`, `apt-get`, `北京`.
+/// A parsed query. A message matches if it contains all phrases. A phrase is the text in quotes or between spaces:
+/// `tea`, `apt-get`, `北京`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
     pub(crate) phrases: Vec<Phrase>,
@@ -30,7 +31,7 @@ pub struct Part {
 }
 
 impl Wanted {
-    /// A quote that is not closed lasts to the end.
+    /// Parses `query`. An unclosed quote extends to the end of the query.
     pub fn parse(query: &str) -> Self {
         let mut phrases = Vec::new();
         for (number, stretch) in query.split(QUOTES).enumerate() {
@@ -48,7 +49,8 @@ impl Wanted {
         Self { phrases }
     }
 
-    /// The text around its first match, with `…` where it was cut. None: the text lacks something that is wanted.
+    /// Returns the part of `text` around the first match, with `…` where it was cut. `None` if `text` lacks one of the
+    /// phrases.
     pub fn excerpt(&self, text: &str) -> Option<Vec<Part>> {
         let matches = self.matches(text)?;
         let shown = around(text, matches.first()?.start);
@@ -78,7 +80,8 @@ impl Wanted {
         Some(parts)
     }
 
-    /// By where they begin; they may overlap. Of each phrase no more than an excerpt can show.
+    /// Returns the matches sorted by their start. They may overlap. For each phrase, it returns no more matches than an
+    /// excerpt can show.
     fn matches(&self, text: &str) -> Option<Vec<Range<usize>>> {
         let words = words(text);
         let mut matches = Vec::new();

@@ -1,12 +1,13 @@
-//! How a text becomes words, for the index and for a search alike. Whoever changes it raises `FORMAT` in `step.rs`.
+//! Splits a text into words, both for indexing and for queries. If you change the rules, increase `FORMAT` in
+//! `step.rs`.
 //!
-//! A word is a run of letters and digits, without case and accents. In scripts that do not set their words apart, each
-//! character is a word, and longer ones are found as phrases: that needs no dictionary and misses nothing.
+//! A word is a run of letters and digits. Case and accents are ignored. In scripts without spaces between words, each
+//! character counts as a word, and longer words are matched as phrases. This needs no dictionary and misses no match.
 
 use tantivy::tokenizer::{Token, TokenStream, Tokenizer};
 use unicode_normalization::char::{decompose_compatible, is_combining_mark};
 
-/// What a word has beyond it is ignored.
+/// Longer words are truncated to about this length.
 const WORD_BYTES_MAX: usize = 128;
 
 #[derive(Clone, Default)]
@@ -36,12 +37,13 @@ pub(crate) fn words(text: &str) -> Vec<Token> {
 pub(crate) struct Words<'a> {
     text: &'a str,
     token: &'a mut Token,
-    /// What the word before began with.
+    /// The class of the previous word's first character.
     last: Class,
 }
 
 impl Words<'_> {
-    /// Takes the next word byte by byte, if it and the characters around it are ASCII. That is much cheaper.
+    /// Reads the next word byte by byte, which is much faster than the general case. Returns `false` unless the word
+    /// and the characters around it are ASCII.
     fn advance_in_ascii(&mut self) -> bool {
         let (token, bytes) = (&mut *self.token, self.text.as_bytes());
         let run_end = |from: usize, is_letter: bool| {
@@ -83,7 +85,7 @@ impl Words<'_> {
                 fold(c, &mut token.text);
             }
         }
-        // A place is left empty, so that 北京 is not found in "东北,京城".
+        // Skip a position at a separator, so that 北京 is not found in "东北,京城".
         let is_apart = start > from && (self.last, kind) == (Class::Single, Class::Single);
         token.position = token.position.wrapping_add(1 + usize::from(is_apart));
         self.last = kind;
@@ -107,9 +109,9 @@ impl TokenStream for Words<'_> {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Class {
-    /// Or a digit.
+    /// A letter or a digit.
     Letter,
-    /// A word by itself.
+    /// A character that is a word by itself.
     Single,
     /// Belongs to the character before it.
     Mark,
@@ -127,7 +129,7 @@ fn class_of(c: char) -> Class {
 
 fn class_beyond_ascii(c: char) -> Class {
     match u32::from(c) {
-        // The rest of a Hangul syllable that is written in parts; the voicing of narrow kana.
+        // The trailing jamo of a decomposed Hangul syllable, and the voicing marks of half-width kana.
         0x1160..=0x11ff | 0xff9e..=0xff9f => Class::Mark,
         _ if is_ignored(c) || is_combining_mark(c) => Class::Mark,
         // Emoji.
@@ -143,14 +145,15 @@ fn class_beyond_ascii(c: char) -> Class {
     }
 }
 
-/// What people leave out when they type. Other marks, such as the vowels of Indian scripts, make another word.
+/// Returns whether `c` is a mark that people omit when typing. Other marks, such as the vowels of Indian scripts,
+/// distinguish words.
 fn is_ignored(c: char) -> bool {
     match u32::from(c) {
         // Accents.
         0x0300..=0x036f | 0x1ab0..=0x1aff | 0x1dc0..=0x1dff | 0x20d0..=0x20ff | 0xfe20..=0xfe2f => true,
         // The vowels of Hebrew and Arabic.
         0x0591..=0x06ff => is_combining_mark(c),
-        // The soft hyphen, joiners, variants and skin tones.
+        // The soft hyphen, joiners, variation selectors and skin tones.
         0x00ad | 0x200c..=0x200d | 0xfe00..=0xfe0f | 0xe0100..=0xe01ef | 0x1f3fb..=0x1f3ff => true,
         _ => false,
     }
@@ -167,7 +170,7 @@ fn fold(c: char, word: &mut String) {
 fn fold_beyond_ascii(c: char, word: &mut String) {
     decompose_compatible(c, |part| {
         for lower in part.to_lowercase().filter(|c| !is_ignored(*c)) {
-            // Unicode does not take these apart.
+            // Unicode has no decomposition for these letters.
             match lower {
                 'ß' => word.push_str("ss"),
                 'æ' => word.push_str("ae"),
@@ -188,7 +191,8 @@ fn fold_beyond_ascii(c: char, word: &mut String) {
 mod tests {
     use super::*;
 
-    /// Otherwise an index would not find what it was made of before, or a word beside an accent.
+    /// If the two code paths differed, a search could miss words in an existing index, or words next to an accented
+    /// character.
     #[test]
     fn the_way_for_ascii_gives_the_same_words() {
         let long = "Z".repeat(WORD_BYTES_MAX + 1);

@@ -1,4 +1,5 @@
-//! Changes of the index, and merges of its segments. tantivy's writer, with its threads, exists only while there is work.
+//! Writes changes to the index and merges its segments. tantivy's writer and its threads exist only while there is
+//! work.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -12,15 +13,18 @@ use tantivy::{FutureResult, IndexWriter};
 use crate::gone::Gone;
 use crate::index::{Batch, Index};
 
-/// A segment is written out when it takes so much memory.
+/// The memory use at which a segment is written to disk.
 const SEGMENT_MEMORY_BYTES: usize = 24 << 20;
-/// After so much text the follower waits until tantivy has taken it all: its own queue does not count bytes.
+/// The amount of queued text after which indexing waits until tantivy has processed all of it. tantivy's own queue has
+/// no limit in bytes.
 const QUEUED_BYTES_MAX: usize = 16 << 20;
 const WRITER_KEPT: Duration = Duration::from_secs(2);
-/// Larger segments are not merged with others, so the largest have some 8 times as many: a redaction has its whole
-/// segment written again, and a search may need as long as one takes beyond its time.
+/// Segments with more messages are not merged with others, so the largest segments have about 8 times this many. The
+/// limit exists because a redaction rewrites its whole segment, and because a search may overrun its deadline by the
+/// time that one segment takes.
 const MERGED_MESSAGES_MAX: usize = 250_000;
-/// One merge up to this size and one above it run at a time, so that small segments do not pile up behind a long merge.
+/// The size limit of a small merge. One small and one large merge may run at once, so that small segments do not pile
+/// up behind a long merge.
 const SMALL_MERGE_MESSAGES: u64 = 20_000;
 
 pub(crate) struct Writer {
@@ -28,15 +32,15 @@ pub(crate) struct Writer {
     open: Option<IndexWriter>,
     used: Instant,
     queued_bytes: usize,
-    /// Something is not committed.
+    /// Whether there are uncommitted changes.
     pub(crate) has_changes: bool,
-    /// As of the last commit or merge.
+    /// The segments as of the last commit or merge.
     segments: Vec<SegmentMeta>,
     pub(crate) disk_bytes: u64,
     merges: Vec<Merge>,
-    /// Segments that are to be written again, without the words of messages that are gone.
+    /// Segments that must be rewritten to remove the words of deleted messages.
     unscrubbed: Vec<SegmentId>,
-    /// None at first, so that restarts do not put it off.
+    /// The time of the last scrub. `None` at startup, so that restarts do not postpone scrubbing.
     scrubbed: Option<Instant>,
 }
 
@@ -66,7 +70,7 @@ impl Writer {
         self.segments.iter().map(|segment| u64::from(segment.num_docs())).sum()
     }
 
-    /// Does not touch what is added afterwards.
+    /// Deletes the messages in `gone`. Messages that are added afterwards are not affected.
     pub(crate) fn remove(&mut self, gone: Gone) -> tantivy::Result<()> {
         if !gone.0.is_empty() {
             self.has_changes = true;
@@ -89,7 +93,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Stores the changes together with how far they reach.
+    /// Commits the changes together with `mark`, the progress of the index.
     pub(crate) fn commit(&mut self, mark: &str) -> tantivy::Result<()> {
         let mut commit = self.open()?.prepare_commit()?;
         commit.set_payload(mark);
@@ -98,14 +102,15 @@ impl Writer {
         self.look()
     }
 
-    /// Between commits: ends and begins merges, and closes the writer if there is nothing to do.
+    /// Collects finished merges, starts new ones, and closes the writer if it is idle. Call this between commits.
     pub(crate) fn tidy(&mut self, scrub_every: Duration, has_room_for: impl Fn(u64) -> bool) -> tantivy::Result<()> {
         for mut merge in std::mem::take(&mut self.merges) {
             match Pin::new(&mut merge.done).poll(&mut Context::from_waker(Waker::noop())) {
                 Poll::Pending => self.merges.push(merge),
                 Poll::Ready(merged) => {
                     self.look()?;
-                    // A segment that loses its last message is dropped, also from under a merge, which then fails.
+                    // tantivy drops a segment whose last message is deleted, even during a merge. That merge then
+                    // fails, which is harmless.
                     let is_there = |id: &SegmentId| self.segments.iter().any(|segment| segment.id() == *id);
                     if merge.of.iter().all(is_there) {
                         merged?;
@@ -144,7 +149,7 @@ impl Writer {
         idle.retain(|segment| !self.is_merging(segment.id()));
         let mut policy = LogMergePolicy::default();
         policy.set_max_docs_before_merge(MERGED_MESSAGES_MAX);
-        // A search commits a few messages, which must not have thousands written again each time.
+        // A search triggers a commit of only a few messages. That must not cause thousands to be rewritten each time.
         policy.set_min_layer_size(100);
         policy.set_level_log_size(2.0);
         let alike = policy.compute_merge_candidates(&idle).into_iter().map(|merge| merge.0);
@@ -176,7 +181,8 @@ impl Writer {
                     .num_merge_threads(2);
                 let writer: IndexWriter = self.index.inner.writer_with_options(options.build())?;
                 writer.set_merge_policy(Box::new(NoMergePolicy));
-                // The first operation gets the number of the last commit, so a merge would take it for committed.
+                // tantivy gives the first operation the same opstamp as the last commit, so a merge would treat it as
+                // committed. Use up that opstamp with an empty operation.
                 writer.run([])?;
                 writer
             }

@@ -1,4 +1,4 @@
-//! The contents of users' files on one node's disk, each once, under its SHA-256.
+//! Stores the contents of users' files on one node's disk. Each content is stored once, named by its SHA-256.
 //!
 //! ```text
 //! ab/ab12….file      the bytes as they came, then a checksum for each block of them
@@ -6,7 +6,7 @@
 //! incoming/          contents that are being written; emptied at each start
 //! ```
 //!
-//! The checksums let a reader of a range find damage without reading the whole file. All calls here block.
+//! The block checksums let a range read detect damage without reading the whole file. All calls in this module block.
 
 #[cfg(test)]
 mod tests;
@@ -26,36 +26,37 @@ use quorate_state_machine::contents::{Content, Digest};
 pub use self::writer::ContentWriter;
 use crate::small_file;
 
-/// What is checked, read and sent to another node at once. Part of the stored format.
+/// The size of a block, the unit that is verified, read and sent to other nodes. Part of the stored format.
 pub const BLOCK_BYTES: u64 = 256 << 10;
 const SUM_BYTES: u64 = 4;
 const WHOLE: &str = "file";
 const DAMAGED: &str = "damaged";
-/// Contents that wait for their removal. More are noticed when these are gone.
+/// The maximum number of contents tracked for deletion. Further ones are picked up after these have been deleted.
 const UNNAMED_MAX: usize = 100_000;
 
-/// How many blocks a content has.
+/// Returns the number of blocks in `content`.
 pub fn blocks(content: Content) -> u64 {
     content.bytes.div_ceil(BLOCK_BYTES)
 }
 
-/// The folder of contents. Clones are the same folder.
+/// The directory of file contents. Clones refer to the same directory.
 #[derive(Debug, Clone)]
 pub struct FileDir {
     dir: Arc<Path>,
-    /// Since when the state has not named these. Held while one is removed, so that nobody is promised that one.
+    /// The contents that the state does not refer to, each with the time when that was first seen. Locked during a
+    /// deletion, so that the content cannot be confirmed as stored at the same time.
     unnamed: Arc<Mutex<BTreeMap<Digest, Instant>>>,
 }
 
 impl FileDir {
-    /// Drops what was being written. The folder is made with the first content.
+    /// Opens the directory and deletes unfinished writes. The directory is created when the first content is stored.
     pub fn open(dir: &Path) -> io::Result<Self> {
         let files = Self::at_rest(dir);
         small_file::remove_tree(&files.incoming())?;
         Ok(files)
     }
 
-    /// Changes nothing.
+    /// Opens the directory without changing anything in it.
     pub fn at_rest(dir: &Path) -> Self {
         Self {
             dir: dir.into(),
@@ -67,13 +68,13 @@ impl FileDir {
         ContentWriter::begin(self.clone())
     }
 
-    /// Whether it is there in its full length, and no damage is known.
+    /// Returns whether the content is stored at its full length and is not known to be damaged.
     pub fn has(&self, content: Content) -> bool {
         let length = content.bytes + blocks(content) * SUM_BYTES;
         fs::metadata(self.path(content.digest, WHOLE)).is_ok_and(|file| file.len() == length)
     }
 
-    /// Whether it is here, sound and durable: reads all of it. A removal that was due is called off.
+    /// Returns whether the content is stored, intact and durable. Reads all of it, and cancels its pending deletion.
     pub fn hold(&self, content: Content) -> io::Result<bool> {
         self.spare(content.digest);
         if !self.has(content) {
@@ -84,12 +85,13 @@ impl FileDir {
                 return Ok(false);
             }
         }
-        // The process that gave it its name may have died before it synced that.
+        // The process that renamed the file may have died before it synced the directory.
         self.sync_name(content.digest)?;
         Ok(true)
     }
 
-    /// One block, counted from 0. None: it is missing or damaged, and [`Self::has`] says no from now on.
+    /// Reads one block, counted from 0. Returns `None` if it is missing or damaged, after which [`Self::has`] returns
+    /// `false`.
     pub fn read(&self, content: Content, block: u64) -> io::Result<Option<Vec<u8>>> {
         if block >= blocks(content) {
             return Err(io::Error::new(ErrorKind::InvalidInput, "there is no such block"));
@@ -108,14 +110,15 @@ impl FileDir {
         }
     }
 
-    /// Takes a content from another folder, which stays as it is. False: that one lacks it.
+    /// Links or copies a content from the directory `from`, which is not changed. Returns `false` if `from` has no
+    /// intact copy.
     pub fn adopt(&self, from: &FileDir, content: Content) -> io::Result<bool> {
         if !from.has(content) {
             return Ok(false);
         }
         let (source, own) = (from.path(content.digest, WHOLE), self.path(content.digest, WHOLE));
         fs::create_dir_all(self.shelf(content.digest.0[0]))?;
-        // It may be a link to the source, which a copy would empty.
+        // An existing file may be a hard link to the source. Copying onto it would truncate the source.
         if_found(fs::remove_file(&own))?;
         if fs::hard_link(&source, &own).is_err() {
             fs::copy(&source, &own)?;
@@ -124,7 +127,8 @@ impl FileDir {
         self.hold(content)
     }
 
-    /// The contents whose digest begins with this byte, damaged ones too, and the bytes that they take.
+    /// Returns the contents whose digest begins with `first_byte`, including damaged ones, and their total size on
+    /// disk.
     pub fn list(&self, first_byte: u8) -> io::Result<(BTreeSet<Digest>, u64)> {
         let (mut digests, mut bytes) = (BTreeSet::new(), 0);
         for entry in if_found(fs::read_dir(self.shelf(first_byte)))?.into_iter().flatten() {
@@ -136,8 +140,8 @@ impl FileDir {
         Ok((digests, bytes))
     }
 
-    /// Notes that the state does not name a content. Removes it if `is_due` says so of the time at which that was first
-    /// noted; an upload of the same bytes begins that time again.
+    /// Records that the state does not refer to a content. Deletes the content if `is_due` returns `true` for the time
+    /// when this was first recorded. An upload of the same bytes resets that time.
     pub fn sweep(&self, digest: Digest, now: Instant, is_due: impl Fn(Instant) -> bool) -> io::Result<()> {
         let mut unnamed = self.unnamed();
         match unnamed.get(&digest) {
@@ -155,12 +159,12 @@ impl FileDir {
         Ok(())
     }
 
-    /// Calls the removal of a content off.
+    /// Cancels the pending deletion of a content.
     pub fn spare(&self, digest: Digest) {
         self.unnamed().remove(&digest);
     }
 
-    /// Gives a synced file its name, in the place of an earlier copy.
+    /// Renames a synced file to its final name, replacing any earlier copy.
     fn install(&self, from: &Path, digest: Digest) -> io::Result<()> {
         self.spare(digest);
         fs::create_dir_all(self.shelf(digest.0[0]))?;
@@ -169,7 +173,8 @@ impl FileDir {
         self.sync_name(digest)
     }
 
-    /// The shelf and the whole folder may be new too.
+    /// Makes the file's name durable. Also syncs the two directories above, because the subdirectory and the root may
+    /// be new.
     fn sync_name(&self, digest: Digest) -> io::Result<()> {
         [self.shelf(digest.0[0]), self.dir.to_path_buf(), self.dir.join("..")]
             .iter()
@@ -205,12 +210,13 @@ fn read_checked(file: &File, content: Content, block: u64) -> io::Result<Vec<u8>
     }
 }
 
-/// It covers the digest too, so that a sound file under another's name counts as damaged.
+/// Returns the checksum to store for a block. It includes the digest, so that an intact file under the wrong name
+/// counts as damaged.
 fn stored_sum(of_block: u32, digest: Digest) -> [u8; SUM_BYTES as usize] {
     crc32c::crc32c_append(of_block, &digest.0).to_be_bytes()
 }
 
-/// The process lacks something; the file may be sound.
+/// Returns whether the process ran out of file descriptors or memory. The file itself may be intact.
 fn is_passing(error: &io::Error) -> bool {
     let errno = error.raw_os_error().map(Errno::from_raw);
     matches!(errno, Some(Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM))

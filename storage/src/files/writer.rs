@@ -1,4 +1,4 @@
-//! A content on its way to the disk. It has no name until all of it is synced.
+//! Writes one content to disk. The file gets its final name only after all of it is synced.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -10,10 +10,11 @@ use sha2::{Digest as _, Sha256};
 use super::{BLOCK_BYTES, FileDir, stored_sum};
 use crate::aside;
 
-/// A sync of the Raft log may have to wait for unsynced bytes of other files, so there are never many.
+/// The amount of data after which the file is synced. It is small because a sync of the Raft log may have to wait for
+/// the unsynced data of other files.
 const UNSYNCED_BYTES_MAX: u64 = 4 << 20;
 
-/// Dropped before [`ContentWriter::finish`], it leaves nothing.
+/// Writes a content to a temporary file, which is deleted if the writer is dropped before [`ContentWriter::finish`].
 #[derive(Debug)]
 pub struct ContentWriter {
     dir: FileDir,
@@ -22,7 +23,7 @@ pub struct ContentWriter {
     hash: Sha256,
     bytes: u64,
     synced: u64,
-    /// Of each block that has begun: 16 KiB for a GiB.
+    /// The checksum of each block so far, including the last, partial one. Takes 16 KiB per GiB.
     sums: Vec<u32>,
 }
 
@@ -62,7 +63,7 @@ impl ContentWriter {
         Ok(())
     }
 
-    /// What was written so far.
+    /// Returns the digest and size of the data written so far.
     pub fn content(&self) -> Content {
         Content {
             digest: Digest(self.hash.clone().finalize().into()),
@@ -70,7 +71,7 @@ impl ContentWriter {
         }
     }
 
-    /// Returns when the content is durable under its digest.
+    /// Stores the content under its digest, and returns once it is durable.
     pub fn finish(mut self) -> io::Result<Content> {
         let content = self.content();
         let sums = self.sums.iter().flat_map(|sum| stored_sum(*sum, content.digest));
@@ -83,7 +84,8 @@ impl ContentWriter {
 
 impl Drop for ContentWriter {
     fn drop(&mut self) {
-        // A finished one has another name. What cannot be removed now goes at the next start.
+        // A finished file has been renamed, so this does not delete it. If the deletion fails, the next start cleans
+        // up.
         let _ = aside(|| fs::remove_file(&self.path));
     }
 }

@@ -1,4 +1,4 @@
-//! A log that no process uses: how far it goes, and its entries, as far as the disk still has them.
+//! Reads a log that no process has open: its extent, and the entries that are still readable.
 
 use std::io;
 use std::ops::Range;
@@ -13,18 +13,19 @@ use super::store::Store;
 use super::{LogOptions, LogState, Record};
 use crate::error::OpenError;
 
-/// Of a log of format 1, read at a time: as much as damage costs at least, which is a block of a table.
+/// The bytes read at a time from a format 1 log. This is one block of a RocksDB table, the least that any damage
+/// destroys.
 const READ_BYTES_MAX: usize = 64 << 10;
 
-/// What a log says.
+/// The contents of a log that no process has open.
 pub struct LogAtRest {
-    /// Up to where it can be read.
+    /// The state of the readable part of the log.
     pub state: LogState,
     /// The last entry, if there is one that was not purged.
     pub last: Option<Record>,
-    /// What the disk has lost of it, in words.
+    /// A description of the data that the disk has lost, if any.
     pub lost: Option<String>,
-    /// Those that are there, by index.
+    /// The indexes of the readable entries.
     pub entries: Range<u64>,
     files: Option<Files>,
 }
@@ -40,8 +41,8 @@ impl std::fmt::Debug for LogAtRest {
 }
 
 impl LogAtRest {
-    /// The entries from this index on. It stops before `bytes_max` would be exceeded, but gives at least one where there is
-    /// one.
+    /// Returns the entries from index `from` on. Stops before `bytes_max` would be exceeded, but returns at least one
+    /// entry if there is any.
     pub fn read(&self, from: u64, bytes_max: usize) -> io::Result<Vec<Record>> {
         match &self.files {
             Some(files) => files.read(from, self.entries.end, &mut Budget::new(bytes_max)),
@@ -50,10 +51,11 @@ impl LogAtRest {
     }
 }
 
-/// Reads the log in `dir` for somebody who has the entries below `needed`: it does not matter to him whether those are
-/// damaged. Shows its entries; after one that was cut off later, others come with indexes from there on.
+/// Reads the log in `dir`. The caller already has the entries below index `needed`, so damage to those does not matter.
+/// Calls `show` for each entry read, including entries that were truncated later. In that case their indexes appear
+/// again with the entries that replaced them.
 ///
-/// A log of format 1 is opened as at the start of a node, any other is only looked at.
+/// A format 1 log is opened as it is at node startup. Any other log is only read.
 pub fn look_at_log(dir: &Path, needed: u64, show: &mut dyn FnMut(&Record)) -> Result<LogAtRest, OpenError> {
     let options = LogOptions {
         cache_bytes_max: 0,
@@ -138,10 +140,10 @@ fn in_rocksdb(
     Ok(log)
 }
 
-/// In words what the disk had confirmed, if the log has less.
+/// Returns a description of what the disk had confirmed, if the log has less than that.
 fn below_mark(dir: &Path, found: &LogState) -> Option<String> {
     let path = MarkFile::path_of(dir);
-    // Opening it would make one.
+    // Opening the mark would create it.
     if !path.exists() {
         return None;
     }

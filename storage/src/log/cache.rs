@@ -1,11 +1,11 @@
-//! The recent end of the log in memory, so that replication and apply do not read it back from disk.
+//! An in-memory cache of the newest log entries, so that replication and apply do not read them back from disk.
 
 use std::collections::VecDeque;
 
 use super::{LogId, Record};
 
-/// How many bytes a read may still return. The first record always fits: a reader that got nothing
-/// could not go on.
+/// The number of bytes that a read may still return. The first record always fits, so that a reader always makes
+/// progress.
 #[derive(Debug)]
 pub(super) struct Budget {
     left: usize,
@@ -20,7 +20,7 @@ impl Budget {
         }
     }
 
-    /// Whether a record of this cost may be returned too; if not, the read ends here.
+    /// Deducts the cost of a record. Returns `false` if the record does not fit, which ends the read.
     pub(super) fn take(&mut self, cost_bytes: usize) -> bool {
         let fits = !self.any || cost_bytes <= self.left;
         if fits {
@@ -33,8 +33,8 @@ impl Budget {
 
 /// Consecutive records, ending with the last one of the log.
 ///
-/// Bound: `bytes_max`, beyond which the oldest are dropped; those that are not yet on disk are kept
-/// whatever they take, because they are nowhere else (the writer's queue bounds them).
+/// Above `bytes_max` the oldest records are evicted. Records that are not yet on disk are never evicted, because they
+/// exist nowhere else. The writer's queue limits their size.
 #[derive(Debug)]
 pub(super) struct Cache {
     records: VecDeque<Record>,
@@ -55,12 +55,12 @@ impl Cache {
         self.bytes
     }
 
-    /// The first index that is here; none if nothing is.
+    /// Returns the first cached index, or `None` if the cache is empty.
     pub(super) fn first(&self) -> Option<u64> {
         self.records.front().map(|record| record.id.index)
     }
 
-    /// Index and cost of each record.
+    /// Returns the index and cost of each record.
     pub(super) fn costs(&self) -> impl Iterator<Item = (u64, usize)> {
         self.records.iter().map(|record| (record.id.index, record.cost_bytes()))
     }
@@ -89,7 +89,7 @@ impl Cache {
         }
     }
 
-    /// Drops the oldest until the bound is kept, but none above `durable`.
+    /// Evicts the oldest records until the cache fits its limit, but none above index `durable`.
     pub(super) fn evict(&mut self, durable: Option<u64>) {
         while self.bytes > self.bytes_max && self.first() <= durable && !self.records.is_empty() {
             self.pop_front();
@@ -101,7 +101,7 @@ impl Cache {
         self.records.get(usize::try_from(at).ok()?).map(|record| record.id)
     }
 
-    /// Appends to `out` what is here of `from <= index < to`, as far as the budget goes.
+    /// Appends the cached records with `from <= index < to` to `out`, as far as the budget allows.
     pub(super) fn read(&self, from: u64, to: u64, budget: &mut Budget, out: &mut Vec<Record>) {
         let Some(first) = self.first() else { return };
         let skip = usize::try_from(from.saturating_sub(first)).unwrap_or(usize::MAX);
@@ -120,7 +120,7 @@ mod tests {
 
     use super::*;
 
-    /// Records 5..=14 of 100 bytes each (cost 164).
+    /// Returns a cache with records 5..=14 of 100 bytes each (cost 164).
     fn cache(bytes_max: usize) -> Cache {
         let mut cache = Cache::new(bytes_max);
         for index in 5..15 {

@@ -1,5 +1,5 @@
-//! From format 1 to segments, once, while the node starts. The new log is made beside the old one and takes its place with
-//! one renaming, so that a crash leaves one of them whole.
+//! Converts a format 1 log to segments, once, at node startup. The new log is built next to the old one and replaces it
+//! with a single rename, so a crash always leaves one of the two intact.
 
 use std::io;
 use std::path::Path;
@@ -16,13 +16,13 @@ use crate::error::OpenError;
 use crate::small_file;
 
 const BESIDE: &str = "converting";
-/// Read and written at once.
+/// The number of bytes copied at a time.
 const PIECE_BYTES: usize = 8 << 20;
-/// What must stay free beside the second log.
+/// The disk space that must remain free while both logs exist.
 const FREE_BYTES_LEAST: u64 = 256 << 20;
 const SAY_EVERY: Duration = Duration::from_secs(2);
 
-/// Converts the log in `store`. False: there is no room, and it stays as it is.
+/// Converts the log in `store`. Returns `false` and leaves the log unchanged if there is not enough disk space.
 pub(super) fn convert(dir: &Path, store: &Store, log: &Recovered, options: &LogOptions) -> Result<bool, OpenError> {
     let failed = |error| OpenError::io(format!("convert the log in {}", dir.display()), error);
     let beside = dir.join(BESIDE);
@@ -34,7 +34,7 @@ pub(super) fn convert(dir: &Path, store: &Store, log: &Recovered, options: &LogO
         tracing::warn!(
             free,
             needed,
-            "the log stays in its old format: there is no room to convert it"
+            "the log stays in its old format: there is not enough disk space to convert it"
         );
         return Ok(false);
     }

@@ -1,5 +1,5 @@
-//! The log on a disk: the queue and its writer above, files below. They are segments ([`super::segments`]), or a RocksDB
-//! ([`super::store`]) where the log is of format 1.
+//! The on-disk log, which connects the queue and its writer thread to the files. The files are segments
+//! ([`super::segments`]), or a RocksDB database ([`super::store`]) for a format 1 log.
 
 use std::fs::{File, TryLockError};
 use std::io;
@@ -24,12 +24,13 @@ use crate::error::{FatalHook, OpenError};
 use crate::small_file;
 use crate::uneven::uneven;
 
-/// Below the log's directory.
+/// The subdirectory of the log's directory that holds the segments.
 pub(super) const SEGMENTS: &str = "segments";
-/// Names RocksDB's newest files: without it RocksDB would make a new database beside the remains of the old one.
+/// The file that points to RocksDB's current manifest. Without it, RocksDB would create a new database next to the
+/// remains of the old one.
 pub(super) const CURRENT: &str = "CURRENT";
 
-/// A handle of the log; the last one that is dropped closes it.
+/// A handle to the log. Dropping the last handle closes the log.
 #[derive(Clone)]
 pub struct DiskLog {
     handle: Arc<Handle>,
@@ -40,11 +41,11 @@ struct Handle {
     queue: Arc<Queue>,
     files: Files,
     writer_id: ThreadId,
-    /// Taken by the one who joins it.
+    /// The writer thread. `close` takes it out to join it.
     writer: Mutex<Option<JoinHandle<()>>>,
 }
 
-/// Where entries are that the queue has no longer in memory.
+/// The files that hold the entries which are no longer in the queue's cache.
 pub(super) enum Files {
     Segments(Arc<Segments>),
     Rocks(Arc<Store>),
@@ -67,10 +68,11 @@ impl Files {
 }
 
 impl DiskLog {
-    /// Opens or makes the log in `dir`; its mark lies beside it. Refuses a log that has lost what
-    /// it had confirmed ([`OpenError::LostAcknowledgedData`]). `on_fatal` is called at most once.
+    /// Opens or creates the log in `dir`. Its mark is stored next to `dir`. Fails with
+    /// [`OpenError::LostAcknowledgedData`] if the log has lost data that it had confirmed. `on_fatal` is called at most
+    /// once.
     ///
-    /// A log of format 1 stays one if the options say so, and is converted otherwise.
+    /// A format 1 log is converted to segments, unless `options.format_1` is set or disk space is short.
     pub fn open(dir: &Path, options: LogOptions, on_fatal: FatalHook) -> Result<DiskLog, OpenError> {
         let failed = |error| OpenError::io(format!("open {}", dir.display()), error);
         std::fs::create_dir_all(dir).map_err(failed)?;
@@ -147,13 +149,13 @@ impl DiskLog {
         })
     }
 
-    /// Writes what waits, then ends the writer. Later changes fail; reads go on.
+    /// Writes the queued changes, then stops the writer. Later changes fail, but reads still work.
     pub fn close(&self) {
         self.handle.close();
     }
 
-    /// [`LogStats::oldest_unsynced`] alone: unlike [`Self::stats`] it never touches the disk, so that
-    /// it answers while the disk hangs.
+    /// Returns [`LogStats::oldest_unsynced`]. Unlike [`Self::stats`], it never touches the disk, so it returns even
+    /// while the disk hangs.
     pub fn oldest_unsynced(&self) -> Option<Duration> {
         self.handle.queue.stats().oldest_unsynced
     }
@@ -166,7 +168,7 @@ impl DiskLog {
     }
 }
 
-/// Held as long as the log is open. A RocksDB locks itself.
+/// Takes the file lock that is held while a segmented log is open. RocksDB has its own lock.
 fn lock(dir: &Path) -> Result<File, OpenError> {
     let path = dir.join("IN-USE");
     let opened = File::options().create(true).truncate(false).write(true).open(&path);
@@ -178,12 +180,12 @@ fn lock(dir: &Path) -> Result<File, OpenError> {
     }
 }
 
-/// What a conversion has left of the old log.
+/// Deletes the files of the old log after a conversion.
 fn remove_format_1(dir: &Path) -> io::Result<()> {
     if !dir.join(SEGMENTS).exists() {
         return Ok(());
     }
-    // Its new name must not be lost when the old files are.
+    // Make the rename of the new log durable before deleting the old files.
     small_file::sync_dir(dir)?;
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
@@ -202,12 +204,12 @@ impl Handle {
             .lock()
             .expect("no one panics while holding the writer's handle")
             .take();
-        // A `done` may own the last handle: the writer then ends by itself after it.
+        // A `done` callback may drop the last handle. The writer cannot join itself then, and exits after the callback.
         if let Some(writer) = writer
             && std::thread::current().id() != self.writer_id
             && writer.join().is_err()
         {
-            tracing::error!("the log's writer ended in a panic");
+            tracing::error!("the log's writer panicked");
         }
     }
 }
@@ -277,13 +279,13 @@ pub(super) fn mark_of(state: &LogState) -> Mark {
     }
 }
 
-/// Decides whether the log may be used, and says what its mark is to say.
+/// Fails if the log is behind its mark. Otherwise returns the value to write to the mark.
 fn check_mark(dir: &Path, marked: Option<Mark>, recovered: &Recovered) -> Result<Mark, OpenError> {
     let found = mark_of(&recovered.state);
     match marked {
         None => {
             if found != Mark::default() {
-                tracing::warn!(log = %dir.display(), %found, "the log has no mark, so a loss could not be noticed; writing one");
+                tracing::warn!(log = %dir.display(), %found, "the log has no mark, so data loss cannot be detected; writing one");
             }
             Ok(found)
         }

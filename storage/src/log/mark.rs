@@ -1,16 +1,15 @@
-//! The mark: how far this disk has confirmed the log, kept beside the log in a file of its own.
+//! The mark: a separate file next to the log that records how much of the log the disk has confirmed as synced.
 //!
-//! RocksDB's recovery cannot tell a torn tail, which no one was promised, from a damaged log that
-//! had been confirmed: it cuts both. After each synced write of the log the writer overwrites the
-//! mark with the last log id and the vote. It is not synced itself: whatever version of it a crash
-//! leaves is older than the log, never ahead of it. At start a log below the mark has lost what was
-//! acknowledged.
+//! Log recovery (RocksDB's or that of the segments) cannot distinguish a torn tail, which was never acknowledged, from
+//! damage to acknowledged entries. It cuts off both. So after each synced write of the log, the writer overwrites the
+//! mark with the last log id and the vote. The mark itself is not synced: any version of it that survives a crash may
+//! be behind the log, but is never ahead of it. A log that is behind its mark at startup has lost acknowledged data.
 //!
-//! Only a truncation (or a purge across terms) may lower what the mark says. Then the mark is
-//! lowered and synced first, so that a crash between the two cannot make a healthy log look lost.
+//! Only a truncation (or a purge across terms) may lower the mark. In that case the mark is lowered and synced before
+//! the log is changed, so that a crash between the two writes cannot make a healthy log appear to have lost data.
 //!
-//! The file has two slots, each in a page of its own, written in turn: a write that a crash tears
-//! leaves the other slot, which is one write older.
+//! The file has two slots, each in its own page, which are written alternately. If a crash tears a write, the other
+//! slot remains, which is one write older.
 
 use std::fs::File;
 use std::io;
@@ -27,12 +26,12 @@ use crate::small_file;
 
 const MARK_VERSION: u8 = 1;
 
-/// Less than a disk's sector, so that slots are hardly ever torn at all.
+/// Smaller than a disk sector, so that a slot is very rarely torn.
 const SLOT_BYTES: usize = 256;
 const SLOT_OFFSETS: [u64; 2] = [0, 4096];
 const FILE_BYTES: u64 = 8192;
 
-/// What the disk has confirmed.
+/// The last log id and the vote that the disk has confirmed as synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub(super) struct Mark {
     pub(super) last: Option<LogId>,
@@ -40,13 +39,13 @@ pub(super) struct Mark {
 }
 
 impl Mark {
-    /// Whether a log in this state has all that `marked` says it had.
+    /// Returns whether a log in this state has everything that `marked` recorded.
     pub(super) fn covers(&self, marked: &Mark) -> bool {
         self.last >= marked.last && self.vote.map(|v| v.rank()) >= marked.vote.map(|v| v.rank())
     }
 }
 
-/// For messages: "log id 3-1-12 and vote 3-1".
+/// Formats the mark for messages: "log id 3-1-12 and vote 3-1".
 impl std::fmt::Display for Mark {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.last {
@@ -69,11 +68,11 @@ impl std::fmt::Display for Mark {
     }
 }
 
-/// The opened file.
+/// The open mark file.
 #[derive(Debug)]
 pub(super) struct MarkFile {
     file: File,
-    /// Of the newest slot. The next write goes to the other one.
+    /// The sequence number of the newest slot. The next write uses the other slot.
     sequence: u64,
 }
 
@@ -85,12 +84,12 @@ enum Slot {
 }
 
 impl MarkFile {
-    /// Beside the log's directory: `log` has `log.mark`.
+    /// Returns the mark's path, next to the log's directory: `log.mark` for `log`.
     pub(super) fn path_of(log_dir: &Path) -> PathBuf {
         small_file::with_suffix(log_dir, ".mark")
     }
 
-    /// Opens the mark, or makes it; the mark is none if nothing was ever written.
+    /// Opens or creates the mark file. The returned mark is `None` if none was ever written.
     pub(super) fn open(path: &Path) -> Result<(MarkFile, Option<Mark>), OpenError> {
         let io = |error| OpenError::io(format!("open {}", path.display()), error);
         let file = File::options()
@@ -120,19 +119,19 @@ impl MarkFile {
         match newest {
             Some((sequence, mark)) => {
                 if damaged {
-                    tracing::warn!(path = %path.display(), %mark, "one half of the mark is torn, using the other");
+                    tracing::warn!(path = %path.display(), %mark, "one slot of the mark is damaged, using the other");
                 }
                 Ok((MarkFile { file, sequence }, Some(mark)))
             }
             None if damaged => Err(OpenError::corrupt(
                 path.display().to_string(),
-                "neither half is whole, so that it cannot be told whether the log has lost anything",
+                "neither of its two slots is valid, so it is unknown whether the log has lost data",
             )),
             None => Ok((MarkFile { file, sequence: 0 }, None)),
         }
     }
 
-    /// Overwrites the older slot; not synced.
+    /// Overwrites the older slot. Does not sync.
     pub(super) fn write(&mut self, mark: &Mark) -> io::Result<()> {
         let sequence = self.sequence + 1;
         let offset = SLOT_OFFSETS[(sequence % 2) as usize];
@@ -141,13 +140,14 @@ impl MarkFile {
         Ok(())
     }
 
-    /// Makes the mark durable; only needed where it is lowered.
+    /// Makes the mark durable. Only needed when the mark is lowered.
     pub(super) fn sync(&self) -> io::Result<()> {
         self.file.sync_data()
     }
 }
 
-/// Writes zeros rather than leaving a hole, so that no later write needs new space on the disk.
+/// Extends the file to its full size. Writes zeros instead of leaving a hole, so that later writes need no new disk
+/// space.
 fn prepare(file: &File, path: &Path) -> io::Result<()> {
     let from = file.metadata()?.len();
     let zeros = vec![0; (FILE_BYTES - from) as usize];
@@ -156,7 +156,7 @@ fn prepare(file: &File, path: &Path) -> io::Result<()> {
     small_file::sync_dir(path.parent().unwrap_or(Path::new(".")))
 }
 
-/// Length of the value (u16), value, checksum over both; zeros up to the slot's size.
+/// Encodes a slot: the length of the value (u16), the value, a checksum over both, then zeros up to the slot's size.
 fn encode_slot(sequence: u64, mark: &Mark) -> [u8; SLOT_BYTES] {
     let value = codec::encode(Kind::MARK, MARK_VERSION, &(sequence, *mark));
     let mut bytes = (value.len() as u16).to_be_bytes().to_vec();

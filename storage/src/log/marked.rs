@@ -1,5 +1,5 @@
-//! What every log on a disk does around a write: the mark (see [`super::mark`]) follows it, and goes before it where it is
-//! lowered.
+//! Updates the mark (see [`super::mark`]) around each write of an on-disk log. The mark is written after the log, and
+//! also before the log if the write lowers it.
 
 use std::io;
 
@@ -9,21 +9,21 @@ use super::mark::{Mark, MarkFile};
 use super::queue::{Batch, Op};
 use super::writer::Disk;
 
-/// Where entries lie.
+/// The files that store the log's entries.
 pub(super) trait Medium: Send + 'static {
-    /// Writes the whole batch or nothing of it. After an error it is not called again.
+    /// Writes the batch atomically. It is not called again after an error.
     fn write(&mut self, batch: &Batch, sync: bool) -> io::Result<()>;
 }
 
 pub(super) struct Marked<M> {
     medium: M,
     file: MarkFile,
-    /// What the file says.
+    /// The mark that was last written to the file.
     mark: Mark,
 }
 
 impl<M> Marked<M> {
-    /// `mark` is what the log has, and is written down.
+    /// Writes `mark`, which describes the log's current contents, to `file`.
     pub(super) fn new(medium: M, mut file: MarkFile, mark: Mark) -> io::Result<Self> {
         file.write(&mark)?;
         Ok(Self { medium, file, mark })
@@ -55,7 +55,7 @@ impl<M: Medium> Disk for Marked<M> {
     }
 }
 
-/// Only where a bug is planted.
+/// Returns `true` only if a planted bug skips the sync.
 fn is_left_unsynced(batch: &Batch) -> bool {
     let vote_only = || batch.ops.iter().all(|op| matches!(op, Op::Vote(_) | Op::Nothing));
     is_planted(Bug::AckBeforeFsync) || (is_planted(Bug::VoteNotSynced) && vote_only())
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
     use crate::log::tests::suite::{id, record};
 
-    /// It refuses every write.
+    /// A medium on which every write fails.
     struct Broken;
 
     impl Medium for Broken {
@@ -77,7 +77,7 @@ mod tests {
         }
     }
 
-    /// What the mark says after a write that fails, if it said entry 9 of term 1 before.
+    /// Returns the mark after a failed write of `op`, starting from a mark at entry 9 of term 1.
     fn mark_after(path: &Path, op: Op, end: u64) -> Mark {
         let (file, _) = MarkFile::open(path).unwrap();
         let before = Mark {

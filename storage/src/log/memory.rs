@@ -1,5 +1,5 @@
-//! The log in memory: the twin of [`super::RocksLog`] in fast tests and in the simulation. It is
-//! written apart from the queue and the writer, so that comparing the two means something.
+//! The in-memory log, which replaces [`super::DiskLog`] in fast tests and in the simulation. It shares no code with the
+//! queue and the writer, so that comparing the two logs is a meaningful test.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::{Done, LogId, LogState, LogStore, Record, Vote};
 
-/// What a log consists of.
+/// The contents of a log.
 #[derive(Debug, Clone, Default)]
 struct Image {
     records: BTreeMap<u64, Record>,
@@ -54,7 +54,7 @@ impl Image {
         self.last_within(Some(u64::MAX))
     }
 
-    /// The last id if everything above index `end` (none: everything) is left out.
+    /// Returns the last log id, ignoring all entries above index `end`. If `end` is `None`, all entries are ignored.
     fn last_within(&self, end: Option<u64>) -> Option<LogId> {
         let kept = end.and_then(|end| self.records.range(..=end).next_back());
         kept.map(|(_, record)| record.id).or(self.purged)
@@ -75,16 +75,17 @@ struct Inner {
     durable: Image,
     /// When each readable record was appended, in real or simulated time.
     appended: BTreeMap<u64, Instant>,
-    /// What separates the two, oldest first. Bounded by whoever tests: nothing else empties it.
+    /// The changes that are readable but not yet durable, oldest first. Unbounded: in manual mode the test must flush
+    /// them.
     waiting: Vec<(Change, Option<Done>)>,
     manual: bool,
     crashed: bool,
 }
 
-/// A handle of the log.
+/// A handle to the log.
 #[derive(Clone)]
 pub struct MemoryLog {
-    /// Held for as short as maps are changed, never across an await and never while a `done` runs.
+    /// Held only briefly, never across an await and never while a `done` callback runs.
     inner: Arc<Mutex<Inner>>,
     flushed: watch::Sender<Option<LogId>>,
 }
@@ -96,12 +97,12 @@ impl Default for MemoryLog {
 }
 
 impl MemoryLog {
-    /// Each change is durable, and answered, when its call returns.
+    /// Creates a log in which each change is durable, and its `done` has been called, when the call returns.
     pub fn new() -> Self {
         Self::with(Image::default(), false)
     }
 
-    /// Changes become durable, and are answered, in [`Self::flush`].
+    /// Creates a log in which changes become durable, and their `done` is called, only in [`Self::flush`].
     pub fn new_manual() -> Self {
         Self::with(Image::default(), true)
     }
@@ -123,7 +124,7 @@ impl MemoryLog {
         }
     }
 
-    /// Makes all that waits durable, then answers it in order.
+    /// Makes all waiting changes durable, then calls their `done` callbacks in order.
     pub fn flush(&self) {
         let dones: Vec<Done> = {
             let mut inner = self.lock();
@@ -140,13 +141,13 @@ impl MemoryLog {
         dones.into_iter().for_each(|done| done(Ok(())));
     }
 
-    /// The log as a restarted process finds it: without what was not flushed, whose `done`s are never
-    /// called. Changes of this log fail from now on.
+    /// Simulates a crash, and returns the log as a restarted process would find it. Unflushed changes are lost, and
+    /// their `done` callbacks are never called. All further changes to `self` fail.
     pub fn crash(&self) -> MemoryLog {
         self.crash_keeping(0)
     }
 
-    /// The same, but the first changes that waited had reached the disk, though nobody was told.
+    /// Like `crash`, but the first `changes` waiting changes survive, although they were never acknowledged.
     pub fn crash_keeping(&self, changes: usize) -> MemoryLog {
         let mut inner = self.lock();
         inner.crashed = true;
@@ -162,22 +163,22 @@ impl MemoryLog {
         after
     }
 
-    /// Changes that wait to be flushed.
+    /// Returns the number of changes that are waiting to be flushed.
     pub fn waiting(&self) -> usize {
         self.lock().waiting.len()
     }
 
-    /// What a crash at this moment would leave at least.
+    /// Returns the state that is guaranteed to survive a crash at this moment.
     pub fn durable_state(&self) -> LogState {
         self.lock().durable.state()
     }
 
-    /// The id of the entry at this index, if a crash at this moment would leave it.
+    /// Returns the id of the entry at `index`, if that entry would survive a crash at this moment.
     pub fn durable_id(&self, index: u64) -> Option<LogId> {
         self.lock().durable.records.get(&index).map(|record| record.id)
     }
 
-    /// The id of the entry at this index, flushed or not.
+    /// Returns the id of the entry at `index`, whether flushed or not.
     pub fn id(&self, index: u64) -> Option<LogId> {
         self.lock().readable.records.get(&index).map(|record| record.id)
     }
@@ -205,7 +206,7 @@ impl MemoryLog {
                 .appended
                 .extend(records.iter().map(|record| (record.id.index, now)));
         }
-        // A committed index alone is no reason to write.
+        // A new committed index alone does not trigger a flush.
         let flush = !inner.manual && done.is_some();
         let cut = matches!(change, Change::Truncate(_));
         let (early, done) = match is_answered_early(&change) {
@@ -226,7 +227,7 @@ impl MemoryLog {
     /// Publishes how much of the readable log is durable.
     fn announce(&self) {
         let inner = self.lock();
-        // What a waiting truncation deletes is no longer part of the readable log.
+        // Entries that a waiting truncation will delete are already gone from the readable log.
         let cut = inner.waiting.iter().filter_map(|(change, _)| match change {
             Change::Truncate(last) => Some(*last),
             _ => None,
@@ -241,7 +242,7 @@ impl MemoryLog {
     }
 }
 
-/// Only where a bug is planted.
+/// Returns `true` only if a planted bug acknowledges the change before it is durable.
 fn is_answered_early(change: &Change) -> bool {
     match change {
         Change::Append(_) => is_planted(Bug::AckBeforeFsync),
@@ -355,13 +356,13 @@ mod tests {
         index: 0,
     };
 
-    /// Whether a crash forgets an entry and a vote that were promised.
+    /// Returns whether a crash loses an acknowledged entry, and whether it loses an acknowledged vote.
     fn forgets() -> (bool, bool) {
         let log = MemoryLog::new_manual();
         let told = |change: &dyn Fn(Done)| {
             let (tell, told) = channel();
             change(Box::new(move |result| {
-                tell.send(result.is_ok()).expect("the test listens")
+                tell.send(result.is_ok()).expect("the receiver is alive")
             }));
             told.try_recv().is_ok_and(|ok| ok)
         };
@@ -381,7 +382,7 @@ mod tests {
         (append && after.last.is_none(), vote && after.vote.is_none())
     }
 
-    /// One test, because a bug is one of the process.
+    /// Both bugs share one test, because a planted bug affects the whole process.
     #[test]
     fn planted_bugs_of_the_log_forget_what_was_promised() {
         assert_eq!(forgets(), (false, false));

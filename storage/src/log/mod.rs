@@ -1,15 +1,15 @@
-//! The Raft log and the vote: what a node has promised, on disk before it says so.
+//! The Raft log and the vote. Both must be on disk before the node acknowledges them.
 //!
-//! [`LogStore`] is the contract; [`DiskLog`] keeps it on a disk, [`MemoryLog`] is its twin for
-//! fast tests and for the simulation, and forgets in a crash what was not flushed.
+//! [`LogStore`] is the contract. [`DiskLog`] implements it on disk. [`MemoryLog`] implements it for fast tests and the
+//! simulation, and loses unflushed changes in a simulated crash.
 //!
-//! The rules, which both keep:
-//! - All changes go through one queue and reach the disk in the order in which they were made, as
-//!   a prefix: after a crash the log is what it was after some change, with nothing in between missing.
-//! - A change is readable when its call returns, and promised when its `done` is called.
-//! - `done`s are called in order, each at most once, after the synced write.
-//! - After one failed write nothing succeeds any more; it is never tried again.
-//! - The log has no holes: entries follow each other, beginning after what was purged.
+//! Both follow these rules:
+//! - All changes pass through one queue and reach the disk in the order in which they were made. After a crash, the log
+//!   reflects a prefix of the changes, with no gaps.
+//! - A change is readable when its call returns, and durable when its `done` callback is called.
+//! - `done` callbacks are called in order, each at most once, after the synced write.
+//! - A failed write is never retried, and all later changes fail.
+//! - The log has no holes: its entries are consecutive, and begin after the last purged entry.
 
 mod at_rest;
 mod cache;
@@ -41,11 +41,11 @@ pub use disk_log::DiskLog;
 pub use memory::MemoryLog;
 pub use options::{LogOptions, LogStats, OnSync};
 
-/// The name that programs of earlier builds know.
+/// An alias for code that was written against earlier releases.
 pub type RocksLog = DiskLog;
 
-/// Where an entry stands in the log and which leader wrote it (Raft, section 5.3). Of two logs the
-/// one with the greater last id is the more complete.
+/// The index of an entry, with the term and leader that wrote it (Raft, section 5.3). Of two logs, the one with the
+/// greater last id is more up to date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Encode, Decode)]
 pub struct LogId {
     pub term: u64,
@@ -59,7 +59,7 @@ impl std::fmt::Display for LogId {
     }
 }
 
-/// For whom this node has voted in which term; `committed` once that leader is known to be elected.
+/// The node that this node voted for, and the term. `committed` is set once that node is known to be elected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct Vote {
     pub term: u64,
@@ -68,7 +68,7 @@ pub struct Vote {
 }
 
 impl Vote {
-    /// A later vote is greater; votes only grow.
+    /// Returns a key for ordering votes. A later vote is always greater.
     fn rank(&self) -> (u64, u64, bool) {
         (self.term, self.leader, self.committed)
     }
@@ -82,67 +82,66 @@ pub struct Record {
 }
 
 impl Record {
-    /// What a record counts for in bounds and budgets: its payload and about as much as its id,
-    /// key and bookkeeping take, so that empty entries are not free.
+    /// Returns the size that the record counts as in limits and budgets. This is its payload plus an estimate for its
+    /// id, key and bookkeeping, so that empty entries are not free.
     pub fn cost_bytes(&self) -> usize {
         self.payload.len() + 64
     }
 }
 
-/// What is readable now.
+/// The readable state of the log, including changes that are not yet durable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct LogState {
-    /// Entries up to this one are gone.
+    /// The last purged entry.
     pub purged: Option<LogId>,
     /// The last entry, or `purged` if there is none.
     pub last: Option<LogId>,
-    /// What was last given to [`LogStore::save_committed`].
+    /// The value last passed to [`LogStore::save_committed`].
     pub committed: Option<LogId>,
     pub vote: Option<Vote>,
 }
 
-/// Told how a change ended. Runs on the thread that writes the log: it must be short and must not
-/// wait for anything.
+/// A callback that receives the result of a change. It runs on the log's writer thread, so it must be short and must
+/// not block.
 pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
 
-/// See the module's text for the rules.
+/// The Raft log and the vote. See the module documentation for the rules.
 pub trait LogStore: Clone + Send + Sync + 'static {
     fn state(&self) -> LogState;
 
-    /// Adds entries that follow the last one (any index may be the first of an empty log). Entries
-    /// that do not follow are refused through `done` (`InvalidInput`) and change nothing.
+    /// Appends entries, which must directly follow the last one. An empty log may start at any index. Otherwise `done`
+    /// receives `InvalidInput` and the log is unchanged.
     fn append(&self, records: Vec<Record>, done: Done);
 
-    /// Remembers a vote. It must not be acted upon before `done`.
+    /// Stores a vote. The caller must not act on the vote before `done` is called.
     fn save_vote(&self, vote: Vote, done: Done);
 
-    /// Remembers what is known to be committed. Not synced: it travels with a later change, and
-    /// never before the entries it names.
+    /// Stores the last log id known to be committed. This causes no sync: the value is written together with a later
+    /// change, and never before the entries that it covers.
     fn save_committed(&self, committed: Option<LogId>);
 
-    /// Deletes the entries with an index above `last`; all of them for none.
+    /// Deletes the entries with an index above `last`, or all entries if `last` is `None`.
     fn truncate_after(&self, last: Option<u64>, done: Done);
 
-    /// Deletes the entries with an index up to `upto.index`, which may lie beyond the last one.
+    /// Deletes the entries with an index up to `upto.index`, which may be beyond the last entry.
     fn purge(&self, upto: LogId, done: Done);
 
-    /// The readable entries with `from <= index < to`, in order. It stops before
-    /// `bytes_max` would be exceeded (see [`Record::cost_bytes`]), but gives at least one where there
-    /// is one. An entry that should be there and is missing or damaged is an error (`InvalidData`).
+    /// Returns the readable entries with `from <= index < to`, in order. Stops before `bytes_max` would be exceeded
+    /// (see [`Record::cost_bytes`]), but returns at least one entry if there is any. Fails with `InvalidData` if an
+    /// entry that should exist is missing or damaged.
     fn read(&self, from: u64, to: u64, bytes_max: usize) -> io::Result<Vec<Record>>;
 
-    /// Gives back space that is kept for later: the disk is nearly full.
+    /// Frees disk space that is reserved for reuse. Called when the disk is nearly full.
     fn reclaim(&self) {}
 
-    /// For purging by size: the smallest index known such that the entries after it weigh at most
-    /// `bytes` (see [`Record::cost_bytes`]); none if all of them do. The store may know this only
-    /// coarsely and name an index that is about a MiB too high.
+    /// Returns the smallest known index after which the entries total at most `bytes` (see [`Record::cost_bytes`]), or
+    /// `None` if the whole log fits. Used to purge by size. The result may be too high by about 1 MiB of entries.
     fn index_to_keep_bytes(&self, bytes: u64) -> Option<u64>;
 
-    /// For purging by age: the largest index known to have been appended longer ago than `age`.
-    /// Entries of before a restart count from the restart.
+    /// Returns the largest index known to have been appended more than `age` ago. Used to purge by age. Entries from
+    /// before a restart count as appended at the restart.
     fn index_older_than(&self, age: Duration) -> Option<u64>;
 
-    /// The last log id known to be durable. It goes back when the log is truncated.
+    /// Subscribes to the last log id known to be durable. The value decreases when the log is truncated.
     fn flushed(&self) -> watch::Receiver<Option<LogId>>;
 }

@@ -1,31 +1,33 @@
-//! What can be set about a log on disk, and what it counts.
+//! The options and statistics of the on-disk log.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Called after each synced write, on the writer's thread, with how long it took and how many
-/// entries it made durable: for a histogram.
+/// Called on the writer thread after each synced write, with its duration and the number of entries that it made
+/// durable. Intended for a histogram.
 pub type OnSync = Arc<dyn Fn(Duration, usize) + Send + Sync>;
 
 #[derive(Clone)]
 pub struct LogOptions {
-    /// The Raft group whose log this is; part of every key.
+    /// The Raft group that the log belongs to. It is part of every key.
     pub group: u32,
-    /// Recent entries kept in memory for replication and apply. What is not yet durable is kept
-    /// beyond this. 64 MiB is about two seconds of full load: what a follower that is not lost reads.
+    /// The size of the in-memory cache of recent entries, for replication and apply. Entries that are not yet durable
+    /// may exceed it. 64 MiB is about two seconds of full load, which covers the reads for a healthy follower.
     pub cache_bytes_max: usize,
-    /// Changes that wait for the disk, in bytes. Four times the largest append (16 MiB). openraft
-    /// keeps fewer in flight; if it does not, `append` blocks its caller until the disk has caught up:
-    /// a node whose disk is that far behind has nothing better to do than to stop leading.
+    /// The maximum size of the changes that wait for the disk. The default is four times the largest append (16 MiB).
+    /// openraft keeps less than that in flight. If the queue does fill up, `append` blocks until the disk has caught
+    /// up. That is acceptable, because a node whose disk is so far behind should lose its leadership.
     pub queue_bytes_max: usize,
-    /// What one synced write may hold, so that an answer never waits for more than this.
+    /// The maximum size of one synced write, which limits how long an acknowledgement waits for one write.
     pub batch_bytes_max: usize,
-    /// The size of a file of the log. What is purged is given back by whole files.
+    /// The size of a segment file. Purging frees disk space only in whole files.
     pub segment_bytes: u64,
-    /// Kept in RocksDB, as format 1 has it: builds that know cluster version 3 at most read nothing else.
+    /// Whether to keep the log in RocksDB (format 1). Builds that support at most cluster version 3 can read no other
+    /// format.
     pub format_1: bool,
-    /// In format 1: RocksDB's memtable, or up to a quarter less. Entries are read from the cache, so this only decides how often it is
-    /// flushed. One or two of them take memory, four if the disk is behind.
+    /// The size of RocksDB's memtable in format 1, reduced at random by up to a quarter. Entries are read from the
+    /// cache, so this only determines how often the memtable is flushed. One or two memtables are in memory, or four if
+    /// the disk is behind.
     pub write_buffer_bytes: usize,
     pub on_sync: Option<OnSync>,
 }
@@ -59,31 +61,32 @@ impl std::fmt::Debug for LogOptions {
     }
 }
 
-/// Counted since the log was opened, unless it says "now".
+/// Statistics of the log. Counters start at zero when the log is opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct LogStats {
-    /// Synced writes, and the nanoseconds they took together.
+    /// The number of synced writes. `sync_nanos` is their total duration.
     pub syncs: u64,
     pub sync_nanos: u64,
-    /// Changes (appends, votes, truncations, purges) and entries that were made durable.
+    /// The number of changes (appends, votes, truncations, purges) made durable. `entries` counts their entries.
     pub changes: u64,
     pub entries: u64,
-    /// Bytes that wait for the disk now, those in the running write included.
+    /// The bytes currently waiting for the disk, including the write in progress.
     pub queued_bytes: u64,
-    /// Bytes of recent entries in memory now.
+    /// The bytes currently in the cache of recent entries.
     pub cache_bytes: u64,
-    /// How long the oldest change that is not yet durable has been waiting: a leader for which this
-    /// passes the election maximum has a disk that hangs.
+    /// How long the oldest change that is not yet durable has been waiting. If this exceeds the maximum election
+    /// time-out on a leader, its disk is considered to hang.
     pub oldest_unsynced: Option<Duration>,
     /// How often `append` had to wait because the queue was full.
     pub queue_full: u64,
-    /// The first entry that is there now; none if there is no entry.
+    /// The index of the first entry in the log. `None` if the log is empty.
     pub first_index: Option<u64>,
-    /// Entries that are there now.
+    /// The number of entries currently in the log.
     pub retained_entries: u64,
-    /// What they weigh (see [`super::Record::cost_bytes`]), waiting ones included. Cuts are counted to
-    /// about a MiB; what was there at the start and was not read then is estimated from RocksDB's files.
+    /// The size of the log's entries (see [`super::Record::cost_bytes`]), including queued ones. Truncations and purges
+    /// are accounted for to within about 1 MiB. The size of entries that existed at startup and are not cached is
+    /// estimated from the files.
     pub retained_bytes: u64,
-    /// Bytes of the log's files.
+    /// The total size of the log's files.
     pub disk_bytes: u64,
 }

@@ -1,5 +1,5 @@
-//! What is readable, and what waits for the disk: one lock over both, so that the order in which
-//! changes become readable is the order in which they are written.
+//! The readable state of the log, and the queue of changes that wait for the disk. One lock covers both, so changes are
+//! written in the order in which they become readable.
 
 use std::collections::VecDeque;
 use std::io;
@@ -14,18 +14,18 @@ use super::retained::{self, Retained};
 use super::{Done, LogId, LogOptions, LogState, LogStats, Record, Vote};
 use crate::aside::aside;
 
-/// One change on its way to the disk.
+/// A change that is queued for the disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Op {
     Append(Vec<Record>),
     Vote(Vote),
-    /// Deletes the entries with this index and above; what the last one is then.
+    /// Deletes the entries from index `from` on. `last` is the log's last id afterwards.
     Truncate {
         from: u64,
         last: Option<LogId>,
     },
     Purge(LogId),
-    /// Changes nothing, but is answered in its turn.
+    /// Changes nothing, but is acknowledged in queue order.
     Nothing,
 }
 
@@ -38,19 +38,19 @@ struct Queued {
     done: Done,
 }
 
-/// What one synced write makes durable.
+/// The changes that one synced write makes durable.
 pub(super) struct Batch {
     pub(super) ops: Vec<Op>,
     pub(super) dones: Vec<Done>,
     /// The log's last id after the batch.
     pub(super) end: Option<LogId>,
     cost_bytes: usize,
-    /// A new value for `committed`, which no entry of a later batch is behind.
+    /// A new value for `committed`. It never refers to an entry of a later batch.
     pub(super) committed: Option<Option<LogId>>,
 }
 
 impl Batch {
-    /// Of nobody who waits.
+    /// Creates a batch without `done` callbacks.
     pub(super) fn of(ops: Vec<Op>, end: Option<LogId>) -> Self {
         Batch {
             ops,
@@ -61,7 +61,7 @@ impl Batch {
         }
     }
 
-    /// Nothing of it needs the disk.
+    /// Returns whether the batch has nothing to write.
     pub(super) fn is_noop(&self) -> bool {
         self.committed.is_none() && self.ops.iter().all(|op| *op == Op::Nothing)
     }
@@ -72,15 +72,15 @@ impl Batch {
     }
 }
 
-/// What the log holds when it is opened.
+/// The contents of the log when it is opened.
 pub(super) struct Recovered {
     pub(super) state: LogState,
     /// The entries are `first <= index < next`.
     pub(super) first: u64,
     pub(super) next: u64,
     pub(super) cache: Cache,
-    /// What the entries before the cache's may weigh: consecutive runs of them by the index after
-    /// each, with their bytes.
+    /// The estimated size of the entries before the cached ones, as consecutive runs. Each pair is the index after the
+    /// run and the run's size in bytes.
     pub(super) uncached: Vec<(u64, u64)>,
 }
 
@@ -90,24 +90,23 @@ struct Inner {
     next: u64,
     cache: Cache,
     retained: Retained,
-    /// Counts truncations and purges: a read from disk that spans one starts again.
+    /// The number of truncations and purges. A disk read starts over if this changes during the read.
     cuts: u64,
     queue: VecDeque<Queued>,
-    /// Of the queue and of the batch that is being written.
+    /// The size of the queued changes plus the batch that is being written.
     waiting_bytes: usize,
     batch_since: Option<Instant>,
     committed_unsaved: bool,
     durable: Option<LogId>,
-    /// Why nothing can be written any more.
+    /// The reason why the log accepts no more changes, once it is closed or has failed.
     ended: Option<String>,
     stats: LogStats,
 }
 
 /// Shared by the handles of a log and its writer.
 pub(super) struct Queue {
-    /// Held for as short as vectors are moved, with two rare exceptions: the lookup of one id on
-    /// disk in a truncation below the cache, and the wait (which releases it) of a full queue. Never
-    /// across an await.
+    /// Held only for short in-memory work and never across an await. There are two rare exceptions: a truncation below
+    /// the cache looks up one id on disk, and an append waits on a full queue (which releases the lock).
     inner: Mutex<Inner>,
     work: Condvar,
     room: Condvar,
@@ -171,7 +170,7 @@ impl Queue {
         self.flushed.subscribe()
     }
 
-    /// All but `disk_bytes`.
+    /// Returns all statistics except `disk_bytes`.
     pub(super) fn stats(&self) -> LogStats {
         let inner = self.lock();
         let oldest = inner
@@ -196,8 +195,8 @@ impl Queue {
         self.lock().retained.index_older_than(age, retained::Instant::now())
     }
 
-    /// See [`super::LogStore::append`]. Waits while the queue is full, except on the `writer`'s
-    /// thread, which alone can empty it.
+    /// See [`super::LogStore::append`]. Blocks while the queue is full, except on the `writer` thread, because only
+    /// that thread can drain the queue.
     pub(super) fn append(&self, records: Vec<Record>, done: Done, writer: Option<ThreadId>) {
         let cost_bytes: usize = records.iter().map(Record::cost_bytes).sum();
         let mut inner = self.lock();
@@ -205,9 +204,9 @@ impl Queue {
             inner.stats.queue_full += 1;
             tracing::warn!(
                 waiting_bytes = inner.waiting_bytes,
-                "the log's disk is behind, an append waits for it"
+                "the log's write queue is full, an append is waiting for the disk"
             );
-            // One change larger than the whole bound must pass when nothing else waits.
+            // A change that is larger than the limit must be accepted when nothing else is waiting.
             let is_full = |inner: &mut Inner| {
                 inner.waiting_bytes > 0
                     && inner.waiting_bytes + cost_bytes > self.queue_bytes_max
@@ -257,7 +256,7 @@ impl Queue {
         inner.committed_unsaved = true;
     }
 
-    /// `id_on_disk` gives the id of a durable entry that is not in the cache.
+    /// Truncates the log. `id_on_disk` must return the id of a durable entry that is not in the cache.
     pub(super) fn truncate_after(
         &self,
         last: Option<u64>,
@@ -318,7 +317,8 @@ impl Queue {
         });
     }
 
-    /// Makes a change readable and queues it, in one step; answers at once if nothing can be written.
+    /// Makes a change readable and queues it, atomically. If the log is closed or has failed, calls `done` with an
+    /// error instead.
     fn change(
         &self,
         mut inner: MutexGuard<'_, Inner>,
@@ -345,7 +345,7 @@ impl Queue {
         self.work.notify_one();
     }
 
-    /// The records of [`super::LogStore::read`]. `disk` reads `from <= index < to`, all durable.
+    /// Implements [`super::LogStore::read`]. `disk` is called to read durable entries with `from <= index < to`.
     pub(super) fn read(
         &self,
         from: u64,
@@ -379,7 +379,7 @@ impl Queue {
                 let before = out.len();
                 match aside(|| disk(next, disk_to, &mut budget)) {
                     Ok(records) => out.extend(records),
-                    // Cut away while it was being read: not a hole.
+                    // The entries were truncated or purged during the read, so the error does not mean damage.
                     Err(_) if cuts != Some(self.lock().cuts) => continue 'again,
                     Err(error) => return Err(error),
                 }
@@ -394,8 +394,8 @@ impl Queue {
         }
     }
 
-    /// Waits for changes and takes what one write may hold. None once the log has ended and all is
-    /// written. The taken batch must be given back through [`Self::complete`] or [`Self::fail`].
+    /// Waits for changes and takes as many as fit into one write. Returns `None` once the log has ended and everything
+    /// is written. The caller must report the result through [`Self::complete`] or [`Self::fail`].
     pub(super) fn next_batch(&self) -> Option<Batch> {
         let mut inner = self.lock();
         while inner.queue.is_empty() && inner.ended.is_none() {
@@ -428,13 +428,13 @@ impl Queue {
         (!nothing_left).then_some(batch)
     }
 
-    /// The batch that was taken last is on disk: `nanos` is how long its sync took, none if it
-    /// needed none.
+    /// Records that the last batch taken is on disk. `nanos` is the duration of its sync, or `None` if it needed no
+    /// sync.
     pub(super) fn complete(&self, batch: &Batch, nanos: Option<u64>) {
         let mut inner = self.lock();
         inner.batch_since = None;
         inner.waiting_bytes -= batch.cost_bytes;
-        // What a waiting truncation deletes is no longer part of the readable log.
+        // Entries that a queued truncation will delete are already gone from the readable log.
         let waiting = inner
             .queue
             .iter()
@@ -454,7 +454,7 @@ impl Queue {
         self.room.notify_all();
     }
 
-    /// Ends the log with an error: what waits, and all that comes, fails with it.
+    /// Marks the log as failed. All queued and future changes fail with `reason`.
     pub(super) fn fail(&self, reason: &str) {
         let mut inner = self.lock();
         inner.ended = Some(reason.to_owned());
@@ -468,7 +468,7 @@ impl Queue {
         }
     }
 
-    /// Ends the log; what waits is still written.
+    /// Closes the log to new changes. Queued changes are still written.
     pub(super) fn close(&self) {
         let mut inner = self.lock();
         inner.ended.get_or_insert_with(|| "the log is closed".to_owned());
@@ -479,7 +479,7 @@ impl Queue {
 }
 
 impl Inner {
-    /// Whether the records follow each other and the log's end.
+    /// Returns whether the records are consecutive and directly follow the log's last entry.
     fn follows(&self, records: &[Record]) -> bool {
         let mut expected = self.state.last.map(|last| last.index + 1);
         records.iter().all(|record| {
@@ -503,7 +503,7 @@ mod tests {
         }
     }
 
-    /// A log of entries 0..10 of which only 8 and 9 are in the cache.
+    /// Returns a log with entries 0..10, of which only 8 and 9 are in the cache.
     fn queue() -> Queue {
         let mut cache = Cache::new(usize::MAX);
         (8..10).for_each(|index| cache.push(record(1, index)));
@@ -553,7 +553,7 @@ mod tests {
         assert_eq!(ids(queue.read(9, 3, usize::MAX, old)), []);
     }
 
-    /// Otherwise a reader could be given the beginning of one history and the end of another.
+    /// Without the restart, one read could return entries from before and after a truncation.
     #[test]
     fn a_read_that_a_truncation_crosses_starts_again() {
         let queue = queue();

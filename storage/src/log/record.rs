@@ -1,14 +1,14 @@
-//! How the log lies on disk.
+//! The keys and values of a format 1 log in RocksDB.
 //!
 //! | column family | key | value |
 //! |---|---|---|
 //! | default | group (u32), index (u64) | an entry |
 //! | meta | group (u32), what (u8) | vote, committed or purged |
 //!
-//! Numbers in keys are big-endian, so that their order is that of the bytes. Each value begins with
-//! its kind and version and ends with a checksum (CRC-32) over its key and itself: a value that is
-//! whole but stands in the wrong place is damage too. An entry is written out by hand, because its
-//! payload is copied once this way and three times through a generic encoding.
+//! Numbers in keys are big-endian, so that byte order equals numeric order. Each value begins with its kind and
+//! version, and ends with a checksum (CRC-32) over the key and the value. An intact value under the wrong key therefore
+//! counts as damage too. Entries are encoded by hand, which copies the payload once. A generic encoding would copy it
+//! three times.
 
 use bytes::Bytes;
 use quorate_state_machine::codec::{self, Kind};
@@ -19,11 +19,11 @@ const RECORD_VERSION: u8 = 1;
 const VOTE_VERSION: u8 = 1;
 const LOG_ID_VERSION: u8 = 1;
 
-/// kind, version, term, leader.
+/// The size of an entry's header: kind, version, term, leader.
 const HEADER_BYTES: usize = 2 + 8 + 8;
 const CHECKSUM_BYTES: usize = 4;
 
-/// The single values beside the entries. Tags are never reused.
+/// The values that are stored besides the entries. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Meta {
@@ -41,14 +41,14 @@ pub(super) fn record_key(group: u32, index: u64) -> RecordKey {
     key
 }
 
-/// The smallest key above all entries of the group.
+/// Returns the smallest key above all entries of the group.
 pub(super) fn records_end(group: u32) -> Vec<u8> {
     let mut key = record_key(group, u64::MAX).to_vec();
     key.push(0);
     key
 }
 
-/// The index in a key of [`record_key`]'s form.
+/// Returns the index in a key made by [`record_key`].
 pub(super) fn record_index(key: &[u8]) -> Result<u64, String> {
     let key: &RecordKey = key.try_into().map_err(|_| format!("a key of {} bytes", key.len()))?;
     Ok(u64::from_be_bytes(key[4..].try_into().expect("a slice of eight")))
@@ -73,7 +73,7 @@ pub(super) fn encode_record(key: &[u8], record: &Record, value: &mut Vec<u8>) {
     seal(key, value);
 }
 
-/// Checks and reads an entry. The error says what is wrong with it.
+/// Verifies and decodes an entry. The error describes the damage.
 pub(super) fn decode_record(key: &[u8], value: &[u8]) -> Result<Record, String> {
     let index = record_index(key)?;
     let damaged = |reason: String| format!("entry {index}: {reason}");
@@ -124,7 +124,7 @@ pub(super) fn seal(key: &[u8], value: &mut Vec<u8>) {
     value.extend_from_slice(&checksum(key, value).to_be_bytes());
 }
 
-/// What [`seal`] was given, if it is whole.
+/// Verifies the checksum that [`seal`] appended, and returns the value without it.
 pub(super) fn unseal<'a>(key: &[u8], value: &'a [u8]) -> Result<&'a [u8], String> {
     let Some((body, sum)) = value.split_last_chunk::<CHECKSUM_BYTES>() else {
         return Err("it is too short".to_owned());
@@ -157,7 +157,7 @@ mod tests {
         }
     }
 
-    /// What older programs have written must stay readable: these bytes never change.
+    /// Data written by older builds must stay readable, so these bytes must never change.
     #[test]
     fn golden_bytes() {
         let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();

@@ -1,45 +1,45 @@
-//! What the entries of the log weigh and since when they are there: for purging by size and by age.
+//! Tracks the size and age of the log's entries, for purging by size and by age.
 //!
-//! Not kept for each entry, but at marks, about a MiB or ten seconds apart. Between two marks
-//! entries count as equally large, and as young as the later mark. What was there when the log was
-//! opened counts from then, and its size is estimated as far as it was not read.
+//! The figures are not kept per entry, but as samples (`Mark`) about 1 MiB or ten seconds apart. The entries between
+//! two samples count as equally large, and as young as the later sample. Entries that existed when the log was opened
+//! count as appended at that time, and the size of the uncached ones is estimated.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// Follows the simulated clock where there is one.
+/// tokio's `Instant`, which follows the simulated clock if there is one.
 pub(super) use tokio::time::Instant;
 
-/// A mark is made after so many bytes, or after so long, whichever comes first. So a purge by size
-/// takes at most this (and one entry) more than it must.
+/// A sample is taken after `MARK_BYTES` or `MARK_AGE`, whichever comes first. So a purge by size deletes at most this
+/// many bytes (plus one entry) more than necessary.
 const MARK_BYTES: u64 = 1 << 20;
 const MARK_AGE: Duration = Duration::from_secs(10);
 
-/// Enough for 4 GiB or for 11 hours at those distances. When they are full, every second one is
-/// dropped: what is kept longer is known less finely.
+/// The maximum number of samples, enough for 4 GiB or 11 hours. Beyond it every second sample is dropped, so older
+/// entries are tracked more coarsely.
 const MARKS_MAX: usize = 4096;
 
-/// A place between two entries.
+/// A sample, taken between two entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Mark {
-    /// The entries below this index are meant.
+    /// The sample covers the entries below this index.
     next: u64,
-    /// What they weigh, counted from some beginning.
+    /// The total size of those entries, counted from an arbitrary origin.
     bytes: u64,
-    /// When the last of them had come.
+    /// The time when the last of those entries was appended.
     at: Instant,
 }
 
 #[derive(Debug)]
 pub(super) struct Retained {
     start: Mark,
-    /// Between the start and the end (both excluded), ascending.
+    /// The samples strictly between `start` and `end`, in ascending order.
     marks: VecDeque<Mark>,
     end: Mark,
 }
 
 impl Retained {
-    /// Of a log whose entries will begin at `first`.
+    /// Creates the tracker for an empty log whose entries will begin at index `first`.
     pub(super) fn new(first: u64, now: Instant) -> Self {
         let mark = Mark {
             next: first,
@@ -57,10 +57,10 @@ impl Retained {
         self.end.bytes - self.start.bytes
     }
 
-    /// Adds the entries from the end to `next` (excluded), which is above the end. An empty log may
-    /// begin anywhere.
+    /// Adds the entries `first..next`, which total `bytes`. They must follow the current end, but an empty log may
+    /// begin at any index.
     pub(super) fn push(&mut self, first: u64, next: u64, bytes: u64, now: Instant) {
-        assert!(first < next, "there is something to add");
+        assert!(first < next, "the range must not be empty");
         if self.start.next == self.end.next {
             self.start.next = first;
             self.start.at = now;
@@ -85,8 +85,8 @@ impl Retained {
         };
     }
 
-    /// Drops the entries from index `from` on. When the last of the others had come is no longer
-    /// known, so they count as young as the dropped ones.
+    /// Drops the entries from index `from` on. The append time of the new last entry is unknown, so the entries after
+    /// the last remaining sample count as young as the dropped ones.
     pub(super) fn truncate(&mut self, from: u64) {
         let from = from.max(self.start.next);
         if from < self.end.next {
@@ -98,7 +98,7 @@ impl Retained {
         }
     }
 
-    /// Drops the entries below index `first`, which may lie beyond the end.
+    /// Drops the entries below index `first`, which may be beyond the end.
     pub(super) fn purge(&mut self, first: u64) {
         if first >= self.end.next {
             *self = Self::new(first, self.end.at);
@@ -130,15 +130,15 @@ impl Retained {
         Some(self.marks.get(at.checked_sub(1)?)?.next - 1)
     }
 
-    /// What the entries below `next` weigh, counted like the marks: in proportion between two of
-    /// them.
+    /// Returns the total size of the entries below `next`, on the scale of `Mark::bytes`. Interpolates linearly between
+    /// two samples.
     fn bytes_below(&self, next: u64) -> u64 {
         let at = self.marks.partition_point(|mark| mark.next <= next);
         let below = at.checked_sub(1).map_or(&self.start, |at| &self.marks[at]);
         let above = self.marks.get(at).unwrap_or(&self.end);
         let part = |whole: u64| u128::from(whole) * u128::from(next - below.next) / u128::from(above.next - below.next);
         let part = part(above.bytes - below.bytes);
-        below.bytes + u64::try_from(part).expect("not more than the whole")
+        below.bytes + u64::try_from(part).expect("a part of a u64 fits into a u64")
     }
 }
 
@@ -153,7 +153,7 @@ mod tests {
         begin + Duration::from_secs(seconds)
     }
 
-    /// Entries 1..=1000 of 100 KiB, one a second.
+    /// Returns a tracker with entries 1..=1000 of 100 KiB each, appended one per second.
     fn filled() -> (Retained, Instant) {
         let begin = Instant::now();
         let mut retained = Retained::new(0, begin);
@@ -183,7 +183,7 @@ mod tests {
         let now = after(begin, 1100);
         for age in 100..1099 {
             let index = retained.index_older_than(Duration::from_secs(age), now);
-            // Entry n has come at second n.
+            // Entry n was appended at second n.
             let oldest = 1100 - age - 1;
             match index {
                 None => assert!(oldest <= 11, "{age}"),
@@ -194,7 +194,7 @@ mod tests {
         assert_eq!(retained.index_older_than(Duration::from_secs(1100), now), None);
     }
 
-    /// After a pause the entries before it are not taken for as young as those after it.
+    /// Entries from before a pause do not count as young as those after it.
     #[test]
     fn a_pause_does_not_make_entries_young() {
         let begin = Instant::now();
@@ -248,6 +248,6 @@ mod tests {
             assert!(entries - 1 - index <= kept, "{index} for {kept}");
         }
         let index = retained.index_to_keep_bytes(100 * MIB).unwrap();
-        assert!(index <= entries - 95, "the recent ones are known finely: {index}");
+        assert!(index <= entries - 95, "recent entries are tracked precisely: {index}");
     }
 }

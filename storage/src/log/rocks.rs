@@ -1,4 +1,4 @@
-//! The writer's side of a log of format 1, in RocksDB.
+//! Writes batches to a format 1 log in RocksDB.
 
 use std::io;
 use std::sync::Arc;
@@ -69,14 +69,13 @@ impl RocksWriter {
                 None => writes.delete_cf(meta, key),
             }
         }
-        // A large entry must not keep its buffer for ever.
+        // Do not keep the buffer of a large entry forever.
         self.scratch.shrink_to(1 << 20);
         writes
     }
 
-    /// Gives the space of whole files back at once instead of after a compaction. That can bring
-    /// older versions of purged entries back to sight, which nobody sees: all reads begin after the
-    /// purge marker.
+    /// Deletes fully purged table files immediately, without waiting for a compaction. This can make older versions of
+    /// purged entries reappear. That is harmless, because all reads begin after the purge marker.
     fn drop_purged_files(&self, batch: &Batch) {
         for op in &batch.ops {
             if let Op::Purge(upto) = op {
@@ -85,7 +84,7 @@ impl RocksWriter {
                     record::record_key(self.store.group, upto.index),
                 );
                 if let Err(error) = self.store.db.delete_file_in_range(from, to) {
-                    tracing::warn!(%error, "failed to drop purged files of the log, compaction will");
+                    tracing::warn!(%error, "failed to drop purged files of the log; a compaction will drop them");
                 }
             }
         }

@@ -1,11 +1,13 @@
-//! The log's database: how RocksDB is set up for it, and what is read from it.
+//! Configures and reads the RocksDB database of a format 1 log.
 //!
-//! RocksDB's own log is recovered up to the first damage (`PointInTime`) and its files are not
-//! recycled, because old bytes behind a torn tail could be taken for new ones. What that cuts is
-//! checked against the mark (see [`super::mark`]). Both column families are flushed together, so that no
-//! old file of RocksDB's log is kept alive by the few values in `meta`. These have a family of their own
-//! because a value that changes all the time, between entries that only grow, would make the tables
-//! of entries overlap: they would be merged again and again instead of moved down as they are.
+//! RocksDB's write-ahead log (WAL) is recovered up to the first damage (`PointInTime`), and the result is checked
+//! against the mark (see [`super::mark`]). WAL files are not recycled, because old bytes after a torn tail could be
+//! mistaken for new ones.
+//!
+//! The single values have their own column family, `meta`. If these frequently changing values were mixed with the
+//! append-only entries, the tables would overlap, and compactions would merge them repeatedly instead of moving them
+//! down unchanged. Both families are flushed together, so that the few values in `meta` do not keep old WAL files
+//! alive.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -25,17 +27,17 @@ use crate::small_file;
 
 const META: &str = "meta";
 
-/// Entries are read from memory; this is for a follower that is far behind and for restarts.
+/// The size of RocksDB's block cache. Recent entries come from the log's own cache, so this serves only restarts and
+/// followers that are far behind.
 const BLOCK_CACHE_BYTES: usize = 8 << 20;
 
-/// One that is filled, one that is flushed, and two for a disk that is behind: beyond that RocksDB lets
-/// writers wait.
+/// One memtable being filled, one being flushed, and two for a slow disk. Beyond that, RocksDB stalls writes.
 const MEMTABLES_MAX: i32 = 4;
 
-/// How finely the entries that are not read at the start are weighed.
+/// The number of runs into which the entries not read at startup are divided to estimate their size.
 const ESTIMATED_RUNS: u64 = 64;
 
-/// The database with what is needed to find a group's values in it.
+/// The database, and the Raft group whose keys are used.
 pub(super) struct Store {
     pub(super) db: DB,
     pub(super) dir: PathBuf,
@@ -45,7 +47,7 @@ pub(super) struct Store {
 impl Store {
     pub(super) fn open(dir: &Path, options: &LogOptions) -> Result<Store, OpenError> {
         let (mut db_options, records, meta) = db_options(options);
-        // Tables of the log are hardly ever read: their pages would only push out those of the state.
+        // The log's tables are rarely read. In the page cache they would only evict the state's pages.
         db_options.set_use_direct_io_for_flush_and_compaction(small_file::takes_direct_io(dir));
         let families = [
             ColumnFamilyDescriptor::new(rocksdb::DEFAULT_COLUMN_FAMILY_NAME, records),
@@ -64,7 +66,7 @@ impl Store {
         self.db.cf_handle(META).expect("opened with this family")
     }
 
-    /// Reads what is there, checks it, and fills the cache from the log's end.
+    /// Reads and checks the log's state, and fills the cache with the newest entries.
     pub(super) fn recover(&self, cache_bytes_max: usize) -> Result<Recovered, OpenError> {
         let corrupt = |reason: String| OpenError::corrupt(format!("the log in {}", self.dir.display()), reason);
         let get = |meta: Meta| {
@@ -136,8 +138,8 @@ impl Store {
         })
     }
 
-    /// What the entries `first <= index < next` may weigh, by their tables, in some runs of equal
-    /// length: the index after each run, and its bytes.
+    /// Estimates the size of the entries `first <= index < next` from their tables. Returns runs of equal length, each
+    /// as the index after the run and its size in bytes.
     fn estimate(&self, first: u64, next: u64) -> Vec<(u64, u64)> {
         let step = (next - first).div_ceil(ESTIMATED_RUNS).max(1);
         let begins = (first..next).step_by(usize::try_from(step).unwrap_or(usize::MAX));
@@ -151,7 +153,7 @@ impl Store {
             .collect()
     }
 
-    /// The error says what is wrong.
+    /// Returns the first stored index at or above `from`. The error describes the damage.
     fn first_index(&self, from: u64) -> Result<Option<u64>, String> {
         let mut entries = self
             .db
@@ -163,7 +165,7 @@ impl Store {
         }
     }
 
-    /// The id of an entry that should be there.
+    /// Returns the id of the entry at `index`, which must exist.
     pub(super) fn id_at(&self, index: u64) -> io::Result<LogId> {
         let key = record::record_key(self.group, index);
         let value = self.db.get(key).map_err(|error| self.damaged(error))?;
@@ -173,7 +175,7 @@ impl Store {
             .id)
     }
 
-    /// The entries `from <= index < to`, all of which should be there, as far as the budget goes.
+    /// Returns the entries with `from <= index < to`, as far as the budget allows. All of them must exist.
     pub(super) fn read(&self, from: u64, to: u64, budget: &mut Budget) -> io::Result<Vec<Record>> {
         let mut records = Vec::new();
         let mut expected = from;
@@ -206,7 +208,7 @@ impl Store {
         )
     }
 
-    /// `from <= index < to`; `u64::MAX` means all.
+    /// Returns options that limit an iterator to `from <= index < to`. A `to` of `u64::MAX` means no upper limit.
     fn records_between(&self, from: u64, to: u64) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.set_iterate_lower_bound(record::record_key(self.group, from));
@@ -215,28 +217,28 @@ impl Store {
             to => options.set_iterate_upper_bound(record::record_key(self.group, to)),
         }
         options.set_verify_checksums(true);
-        // One pass over old entries should not push out anything.
+        // A single pass over old entries should not evict other blocks.
         options.fill_cache(false);
         options
     }
 }
 
-/// Of the database, of the entries, of the single values.
+/// Returns the options for the database, the entries' column family and the `meta` column family.
 fn db_options(options: &LogOptions) -> (Options, Options, Options) {
     let mut db = Options::default();
     db.create_if_missing(true);
     db.create_missing_column_families(true);
     db.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     db.set_recycle_log_file_num(0);
-    // Without this a whole file of RocksDB's log could be missing between two others, and with it a
-    // truncation: the log would go on with entries that were replaced.
+    // Without this, a missing WAL file between two others would go unnoticed. If it held a truncation, the log would
+    // continue with entries that had been replaced.
     db.set_track_and_verify_wals_in_manifest(true);
     db.set_atomic_flush(true);
     db.set_paranoid_checks(true);
     db.set_max_background_jobs(2);
-    // Where tables go through the page cache: written back steadily, so that no sync queues behind a whole one.
+    // If tables are written through the page cache, write them back steadily, so that no sync waits for a whole table.
     db.set_bytes_per_sync(1 << 20);
-    // Old files are hardly read: do not keep a table reader of each in memory.
+    // Old files are rarely read, so do not keep a table reader for each of them in memory.
     db.set_max_open_files(256);
     db.set_log_level(LogLevel::Warn);
     db.set_keep_log_file_num(2);
@@ -267,7 +269,7 @@ mod tests {
     use super::super::tests::suite::record;
     use super::*;
 
-    /// All of it was synced, so this can only be a disk that has lost a file.
+    /// All writes were synced, so only a faulty disk can have lost the file.
     #[test]
     fn a_file_of_rocksdb_s_log_that_is_missing_in_the_middle_is_noticed() {
         let tmp = tempfile::tempdir().unwrap();
@@ -276,7 +278,7 @@ mod tests {
             write_buffer_bytes: 64 << 10,
             ..LogOptions::default()
         };
-        // Several of its files are still needed, because no memtable is flushed alone.
+        // Keep several WAL files in use by never flushing a memtable alone.
         let (mut db_options, mut records, meta) = db_options(&options);
         db_options.set_atomic_flush(false);
         records.set_min_write_buffer_number_to_merge(4);

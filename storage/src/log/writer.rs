@@ -1,8 +1,7 @@
-//! The one thread that writes the log: it takes all that waits, makes it durable with one synced
-//! write (group commit), and answers in order.
+//! The single thread that writes the log. It takes the queued changes, makes them durable with one synced write (group
+//! commit), and acknowledges them in order.
 //!
-//! While a sync runs the next changes gather, so that the number of syncs follows the disk's speed
-//! and not the load.
+//! New changes accumulate while a sync runs, so the number of syncs depends on the disk's speed and not on the load.
 
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,9 +12,9 @@ use super::OnSync;
 use super::queue::{Batch, Queue};
 use crate::error::FatalHook;
 
-/// Where batches become durable.
+/// The storage that makes batches durable.
 pub(super) trait Disk: Send + 'static {
-    /// Writes the whole batch or nothing of it, and syncs it. After an error it is not called again.
+    /// Writes the batch atomically and syncs it. It is not called again after an error.
     fn commit(&mut self, batch: &Batch) -> io::Result<()>;
 }
 
@@ -41,17 +40,17 @@ pub(super) fn run(queue: &Arc<Queue>, mut disk: impl Disk, on_sync: Option<OnSyn
         }
         None
     };
-    // A panic here would leave every waiting write without an answer, in a process that looks alive.
+    // An uncaught panic would leave all waiting writes unanswered, in a process that appears healthy.
     let reason = catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|_| Some("the log's writer panicked".to_owned()));
     if let Some(reason) = reason {
         tracing::error!(reason, "the log has failed");
-        // The process ends even if answering the waiting changes panics as well.
+        // `on_fatal` must run even if failing the queued changes panics too.
         let _ = catch_unwind(AssertUnwindSafe(|| queue.fail(&reason)));
         on_fatal(reason);
     }
 }
 
-/// The nanoseconds of the synced write; none if nothing had to be written.
+/// Writes the batch. Returns the duration of the synced write in nanoseconds, or `None` if there was nothing to write.
 fn commit(disk: &mut impl Disk, batch: &Batch, on_sync: Option<&OnSync>) -> io::Result<Option<u64>> {
     if batch.is_noop() {
         return Ok(None);
@@ -78,7 +77,7 @@ mod tests {
     use crate::log::queue::{Op, Recovered};
     use crate::log::{Done, LogId, LogOptions, LogState, Record};
 
-    /// A disk that tells of each batch and then waits to hear how the write ends.
+    /// A fake disk that reports each batch to the test, then waits for the test to supply the result.
     struct Gate {
         began: Sender<Seen>,
         end: Receiver<io::Result<()>>,
@@ -91,7 +90,7 @@ mod tests {
                     ops: batch.ops.clone(),
                     committed: batch.committed,
                 })
-                .expect("the test listens");
+                .expect("the receiver is alive");
             self.end.recv().expect("the test answers")
         }
     }
@@ -105,7 +104,7 @@ mod tests {
         queue: Arc<Queue>,
         began: Receiver<Seen>,
         end: Sender<io::Result<()>>,
-        /// What the `done`s were told, in order.
+        /// The results that the `done` callbacks received, in order.
         told: Arc<Mutex<Vec<(u64, bool)>>>,
         fatal: Receiver<String>,
         writer: Option<JoinHandle<()>>,
@@ -194,7 +193,7 @@ mod tests {
             Some(record(99).id),
             "readable before it is durable"
         );
-        assert_eq!(bench.told(), [], "nothing is promised before the sync");
+        assert_eq!(bench.told(), [], "nothing is acknowledged before the sync");
         assert_eq!(*bench.queue.flushed().borrow(), None);
         bench.end.send(Ok(())).unwrap();
         assert_eq!(bench.began.recv().unwrap().ops.len(), 99);
@@ -266,7 +265,7 @@ mod tests {
         }
         assert!(!waiting.is_finished());
         assert_eq!(bench.queue.state().last, Some(record(2).id));
-        // Three writes at most are left.
+        // At most three writes remain.
         (0..3).for_each(|_| bench.end.send(Ok(())).unwrap());
         waiting.join().unwrap();
         assert_eq!(bench.queue.state().last, Some(record(3).id));

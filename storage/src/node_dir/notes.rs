@@ -1,4 +1,5 @@
-//! Two small files beside the stores: why the node must not start, and what it remembers of its peers.
+//! Two small files in the data directory: REFUSED (why the node must not start) and PEERS (the node's notes about its
+//! peers).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -11,28 +12,28 @@ const REFUSED: &str = "REFUSED";
 const PEERS: &str = "PEERS";
 
 impl NodeDir {
-    /// Why the node of this directory must never start again, if [`Self::store_refusal`] was called for it. It needs no
+    /// Returns the reason stored by [`Self::store_refusal`], if this directory's node must never start again. Takes no
     /// lock and changes nothing.
     pub fn refusal_in(dir: &Path) -> io::Result<Option<String>> {
         let lines = small_file::read(&dir.join(REFUSED))?;
         Ok(lines.map(|mut lines| lines.remove("reason").unwrap_or_default()))
     }
 
-    /// Marks the directory durably as one that must not take part in its cluster again.
+    /// Durably records that this directory must never rejoin its cluster.
     pub fn store_refusal(&self, reason: &str) -> io::Result<()> {
         small_file::replace(&self.dir.join(REFUSED), &[("reason", one_line(reason))])
     }
 
-    /// What [`Self::store_peer_notes`] stored last. A damaged file is an error of the kind `InvalidData`.
+    /// Returns the notes last stored by [`Self::store_peer_notes`]. Fails with `InvalidData` if the file is damaged.
     pub fn peer_notes(&self) -> io::Result<BTreeMap<String, String>> {
         Ok(small_file::load(&self.dir.join(PEERS))?.unwrap_or_default())
     }
 
-    /// Replaces the notes durably. A note whose name has white space is left out.
+    /// Replaces the notes durably. Notes whose name contains white space are skipped.
     pub fn store_peer_notes(&self, notes: &BTreeMap<String, String>) -> io::Result<()> {
         let storable = notes.iter().filter(|(name, _)| !name.contains(char::is_whitespace));
         let lines: Vec<_> = storable.map(|(name, value)| (name.as_str(), one_line(value))).collect();
-        // Two writers would share the temporary file.
+        // Exclude other writers, which would use the same temporary file.
         let _one_writer = self.lock_identity();
         small_file::replace(&self.dir.join(PEERS), &lines)
     }

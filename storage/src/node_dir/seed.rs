@@ -1,6 +1,7 @@
-//! A data directory from which a new cluster is to begin: it has a state, and belongs to no node and no cluster yet.
+//! A seed: a data directory that holds the initial state of a new cluster, and belongs to no node or cluster yet.
 //!
-//! While it is filled, no node can use it. Afterwards the node that is started with it first makes it its own.
+//! No node can use the directory while it is being filled. Afterwards, the first node that starts with it becomes its
+//! owner.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -11,16 +12,16 @@ use crate::log::{LogState, look_at_log};
 use crate::small_file;
 use crate::state::look_at_state;
 
-/// The version of directories that have a seed: builds that do not know of it would begin a cluster in which only one node
-/// has the data.
+/// The version of a directory that holds a seed. It keeps out builds that do not know seeds, which would start a
+/// cluster in which only one node has the data.
 pub(super) const VERSION: u64 = 3;
 
-/// In the place of a node's id, until one has it.
+/// The node id of a seed that has no owner yet.
 pub(super) const NOBODY: u64 = 0;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Seed {
-    /// It is being filled.
+    /// The directory is still being filled.
     Unfinished {
         from: String,
     },
@@ -51,20 +52,20 @@ impl Seed {
     }
 }
 
-/// A directory that is being filled.
+/// A seed directory that is being filled.
 #[derive(Debug)]
 pub struct SeedDir {
     dir: PathBuf,
     identity: Identity,
     from: String,
-    /// There were files of an earlier attempt with the same source.
+    /// Whether this resumes an interrupted attempt with the same source.
     is_resumed: bool,
     _lock: File,
 }
 
 impl SeedDir {
-    /// Takes an empty directory, a missing one, or one in which an earlier attempt was interrupted. `from` says in a few
-    /// words what it is filled with.
+    /// Starts filling `dir`, which must be empty, missing, or left by an interrupted attempt. `from` is a short
+    /// description of the source.
     pub fn begin(dir: &Path, from: &str) -> Result<SeedDir, OpenError> {
         let from = from.replace(char::is_whitespace, " ");
         let failed = |error| OpenError::io(format!("prepare {}", dir.display()), error);
@@ -115,12 +116,13 @@ impl SeedDir {
         self.dir.join("files")
     }
 
-    /// For files that become the state, on its file system. What lies here is kept if an attempt is interrupted.
+    /// Returns the directory for the files that will become the state, on the same file system. Its contents survive an
+    /// interrupted attempt.
     pub fn incoming_dir(&self) -> PathBuf {
         self.dir.join("incoming")
     }
 
-    /// The state is durable: a node may begin with it.
+    /// Marks the seed as complete, so that a node may start with it. The state must already be durable.
     pub fn finish(self) -> Result<(), OpenError> {
         let failed = |error| OpenError::io(format!("finish {}", self.dir.display()), error);
         small_file::remove_tree(&self.incoming_dir()).map_err(failed)?;
@@ -134,7 +136,7 @@ impl SeedDir {
     }
 }
 
-/// But for what a file system or an earlier attempt leaves in it.
+/// Returns whether `dir` is empty, apart from `lost+found` and the lock file of an earlier attempt.
 fn is_empty(dir: &Path) -> std::io::Result<bool> {
     for entry in fs::read_dir(dir)? {
         let name = entry?.file_name();
@@ -146,7 +148,7 @@ fn is_empty(dir: &Path) -> std::io::Result<bool> {
 }
 
 impl NodeDir {
-    /// What the directory was filled with, if a new cluster is to begin with it.
+    /// Returns the description of the seed's source, or `None` if the directory is not a seed.
     pub fn seed(&self) -> Option<String> {
         match &self.lock_identity().seed {
             Some(Seed::Whole { from } | Seed::Unfinished { from }) => Some(from.clone()),
@@ -154,10 +156,11 @@ impl NodeDir {
         }
     }
 
-    /// Removes what an earlier attempt to begin the cluster has written into the log. Nobody was promised anything.
+    /// Deletes the log of an earlier attempt to bootstrap the cluster. This is safe because none of it was
+    /// acknowledged.
     pub fn clear_log_of_seed(&self) -> Result<(), OpenError> {
         let failed = |error| OpenError::io(format!("clear the log in {}", self.dir.display()), error);
-        assert!(self.seed().is_some(), "the log of a node is never removed");
+        assert!(self.seed().is_some(), "only the log of a seed may be removed");
         small_file::remove_tree(&self.log_dir()).map_err(failed)?;
         match fs::remove_file(small_file::with_suffix(&self.log_dir(), ".mark")) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(failed(error)),
@@ -165,7 +168,7 @@ impl NodeDir {
         }
     }
 
-    /// The cluster has begun: from now on this is the directory of a node like any other.
+    /// Turns the seed into an ordinary node directory, once the cluster is bootstrapped.
     pub fn leave_seed(&self, cluster_id: &str) -> Result<(), OpenError> {
         let mut identity = self.lock_identity();
         let left = Identity {
@@ -181,7 +184,7 @@ impl NodeDir {
     }
 }
 
-/// The directory of a node that does not run, and cannot be started while this is held.
+/// The locked directory of a stopped node. The node cannot start while this value exists.
 #[derive(Debug)]
 pub struct DirAtRest {
     dir: PathBuf,
@@ -190,7 +193,7 @@ pub struct DirAtRest {
 }
 
 impl DirAtRest {
-    /// None: it has never been a node's.
+    /// Locks `dir`. Returns `None` if it has no identity, which means that no node has ever used it.
     pub fn hold(dir: &Path) -> Result<Option<DirAtRest>, OpenError> {
         if !dir.join("IDENTITY").exists() {
             return Ok(None);
@@ -206,8 +209,8 @@ impl DirAtRest {
         }))
     }
 
-    /// If the node has never stored an entry or a vote, this removes its stores and its identity, so that a node with any id
-    /// can take the directory. False: it has data, and nothing was changed.
+    /// Deletes the stores and the identity if the node has never stored an entry or a vote, so that a node with any id
+    /// can use the directory. Returns `false` and changes nothing if it has data.
     pub fn clear_if_empty(self) -> Result<bool, OpenError> {
         let log = look_at_log(&self.log_dir(), 0, &mut |_| {})?;
         let applied = look_at_state(&self.state_dir(), |_, applied| applied.last)?.flatten();
@@ -222,7 +225,7 @@ impl DirAtRest {
             }
             small_file::remove_tree(&self.log_dir())?;
             small_file::remove_tree(&self.state_dir())?;
-            // Last, because a directory with data and without an identity is refused.
+            // Delete the identity last, because a directory with data but no identity cannot be opened.
             small_file::sync_dir(&self.dir)?;
             fs::remove_file(self.dir.join("IDENTITY"))
         };

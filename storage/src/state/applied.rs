@@ -1,4 +1,4 @@
-//! How [`Applied`] lies in the state: under a key of the store's own, with kind and version.
+//! The stored form of [`Applied`]: a value with kind and version, under a key that is reserved for the store.
 
 use quorate_state_machine::Fatal;
 use quorate_state_machine::codec::{self, Kind};
@@ -22,7 +22,7 @@ mod tests {
     use super::*;
     use crate::log::LogId;
 
-    /// What older programs have written must stay readable: these bytes never change.
+    /// Data written by older builds must stay readable, so these bytes must never change.
     #[test]
     fn golden_bytes() {
         let last = Some(LogId {

@@ -1,4 +1,4 @@
-//! A state on disk that no process uses: looking at it, copying it, and beginning one with a copy.
+//! Operations on a state that no process has open: reading it, copying it, and creating one from a copy.
 
 use std::fs;
 use std::io;
@@ -17,7 +17,7 @@ use crate::error::OpenError;
 use crate::framing;
 use crate::small_file;
 
-/// Shows the state below `state_dir` and changes nothing. None: there is none.
+/// Calls `look` with a read-only view of the state in `state_dir`. Returns `None` if there is no state.
 pub fn look_at_state<R>(state_dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<Option<R>, OpenError> {
     match Pointer::load(state_dir)? {
         Some(pointer) => look_at_copy(&pointer.dir(state_dir), look).map(Some),
@@ -25,7 +25,7 @@ pub fn look_at_state<R>(state_dir: &Path, look: impl FnOnce(&dyn View, &Applied)
     }
 }
 
-/// Shows what the files of a checkpoint hold.
+/// Calls `look` with a read-only view of the checkpoint in `dir`.
 pub fn look_at_copy<R>(dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) -> Result<R, OpenError> {
     framing::check(dir)?;
     let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| OpenError::rocks(dir, error))?;
@@ -33,8 +33,8 @@ pub fn look_at_copy<R>(dir: &Path, look: impl FnOnce(&dyn View, &Applied) -> R) 
     Ok(look(&SnapshotView::new(&db, &Gaps::default(), None), &applied))
 }
 
-/// Puts a copy of the state below `state_dir` into `to`, as the files of a checkpoint. Tables never change, so they are
-/// shared where both lie on one file system. False: there is no state.
+/// Copies the state in `state_dir` to `to`, as a checkpoint. Tables are immutable, so they are hard-linked if both
+/// directories are on one file system. Returns `false` if there is no state.
 pub fn copy_state(state_dir: &Path, to: &Path) -> Result<bool, OpenError> {
     let Some(pointer) = Pointer::load(state_dir)? else {
         return Ok(false);
@@ -60,7 +60,7 @@ pub fn copy_state(state_dir: &Path, to: &Path) -> Result<bool, OpenError> {
     Ok(true)
 }
 
-/// Begins a state below `state_dir`, which has none, with the files of a checkpoint. They are used up.
+/// Creates a state in `state_dir`, which must not have one, by moving the files of `checkpoint` there.
 pub fn begin_state(state_dir: &Path, checkpoint: &Path) -> Result<(), OpenError> {
     let begin = || -> io::Result<PathBuf> {
         fs::create_dir_all(state_dir)?;

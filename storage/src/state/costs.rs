@@ -1,6 +1,7 @@
-//! The work of reads and writes does not grow with what was deleted before them, and jumping over deleted rows changes no answer.
+//! Tests that the cost of reads and writes does not grow with the number of deleted rows, and that skipping deleted
+//! rows changes no result.
 //!
-//! Work is the number of keys that RocksDB compares on the test's thread.
+//! Cost is measured as the number of keys that RocksDB compares on the test's thread.
 
 use quorate_state_machine::{
     Ask, Caller, Command, Conditions, CreateRoom, CreateUser, DeleteRoom, EntryMeta, Envelope, ListThreads, Memory,
@@ -24,7 +25,8 @@ impl Store {
         let dir = tempfile::tempdir().unwrap();
         let state = RocksState::open(dir.path(), StateOptions::default(), no_failure()).unwrap();
         let store = Self { state, dir };
-        // A search costs the logarithm of the number of rows. With these, that hardly changes during a test.
+        // A lookup costs the logarithm of the number of rows. Start with many rows, so that this barely changes during
+        // a test.
         store.write((0..10_000).map(|number| put(&format!("p{number}"), "")));
         store
     }
@@ -38,7 +40,7 @@ impl Store {
         rows.into_iter().next().map(|(key, _)| key)
     }
 
-    /// Applies one command as an entry of its own.
+    /// Applies one command as a separate entry.
     fn apply(&self, caller: Caller, command: impl Into<Command>) {
         let envelope = Envelope {
             space: SpaceId::MAIN,
@@ -93,7 +95,7 @@ impl Store {
         self.apply(Caller::Root, create);
     }
 
-    /// The message mentions `max`.
+    /// Sends a message that mentions the user `max`.
     fn send(&self, sender: &str, room: &str, thread: Option<Seq>) {
         let mut message = NewMessage {
             text: "hello".to_owned(),
@@ -123,7 +125,8 @@ fn delete_range(from: usize, to: usize) -> Change {
     Change::DeleteRange { from, to }
 }
 
-/// Runs the step `10 * size` times. The last `size` steps may take at most twice the work of the first `size`.
+/// Runs `step` `10 * size` times, and asserts that the last `size` steps cost at most twice as much as the first
+/// `size`.
 fn assert_flat(size: usize, mut step: impl FnMut(usize)) {
     let compared = || PerfContext::default().metric(PerfMetric::UserKeyComparisonCount);
     let mut work = Vec::new();
@@ -162,7 +165,7 @@ fn a_queue_costs_the_same_although_writes_overtake_every_reader() {
     });
 }
 
-/// As the list of threads, after retention has removed them all with their answers.
+/// This happens to the list of threads after retention has deleted all threads and their replies.
 #[test]
 fn an_empty_list_costs_the_same_however_much_was_deleted_just_below_it() {
     let work = |rows: usize| {
@@ -181,7 +184,7 @@ fn an_empty_list_costs_the_same_however_much_was_deleted_just_below_it() {
     assert!(many <= 2 * few, "{few}, {many}");
 }
 
-/// A range that follows a put in its write is never deleted row by row.
+/// A range deletion that follows a put in the same write always stays a range tombstone.
 #[test]
 fn a_range_tombstone_costs_the_same_however_many_came_before() {
     let store = Store::new();
@@ -208,7 +211,7 @@ fn a_room_costs_the_same_however_many_were_deleted() {
     assert_eq!(tables.count(), 1);
 }
 
-/// Each answer deletes the row of the one before, and each answer of `max` deletes a mention.
+/// Each reply deletes the row of the previous reply, and each reply by `max` deletes a mention.
 #[test]
 fn a_thread_costs_the_same_however_long_it_is() {
     let store = Store::with_users();
@@ -222,7 +225,7 @@ fn a_thread_costs_the_same_however_long_it_is() {
     });
 }
 
-/// Readers keep their snapshots while writes and other readers go on.
+/// Each reader sees its own snapshot while writes and other reads continue.
 #[test]
 fn every_snapshot_finds_its_own_rows() {
     const KEYS: usize = 600;

@@ -1,18 +1,18 @@
-//! Which ranges were deleted and may still take space.
+//! Tracks the deleted key ranges that may still use disk space.
 //!
-//! RocksDB deletes a range by writing that it is deleted; the rows go when a compaction meets both.
-//! It sees to that by itself where much was deleted, and for the rest when the tables are a day old (see
-//! `db_options`). What is remembered here lets [`super::StateStore::reclaim`] do it now, and only there.
+//! RocksDB deletes a range by writing a tombstone. The rows are only dropped when a compaction processes both them and
+//! the tombstone. RocksDB schedules that itself after large deletions, and otherwise when the tables are a day old (see
+//! `db_options`). This list lets [`super::StateStore::reclaim`] compact exactly the deleted ranges right away.
 
-/// Beyond it further ranges are not remembered: RocksDB gives their space back in its own time.
-/// Some 100 bytes each.
+/// The maximum number of tracked ranges, about 100 bytes each. RocksDB frees the space of further ranges on its own
+/// schedule.
 const RANGES_MAX: usize = 10_000;
 
-/// Ranges with less on disk than this are not worth a compaction of their own, which rewrites the
-/// tables (some 64 MiB each) at their ends.
+/// Ranges that take less disk space than this are not worth a separate compaction, which rewrites the tables (about 64
+/// MiB each) at both ends of the range.
 pub(super) const WORTHWHILE_BYTES: u64 = 1 << 20;
 
-/// From (included) to (excluded).
+/// The start (inclusive) and end (exclusive) of a range of keys.
 pub(super) type KeyRange = (Vec<u8>, Vec<u8>);
 
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ impl DeletedRanges {
         self.ranges.extend(ranges.into_iter().take(room));
     }
 
-    /// All of them, in key order, those that touch or overlap as one.
+    /// Removes and returns all ranges in key order. Ranges that touch or overlap are merged.
     pub(super) fn take(&mut self) -> Vec<KeyRange> {
         let mut ranges = std::mem::take(&mut self.ranges);
         ranges.sort();

@@ -1,10 +1,11 @@
-//! Key ranges that are known to hold no row, so that scans can jump over them.
+//! Tracks gaps: key ranges that are known to hold no row, so that scans can skip them.
 //!
-//! RocksDB keeps a tombstone for each deleted row until a compaction drops it, and an iterator steps over each one. Without
-//! this table, a scan from the front of a queue would pay for everything that ever left the queue. A scan that has passed many
-//! tombstones reports the empty range, and a write splits the gap that it puts a row into.
+//! RocksDB keeps a tombstone for each deleted row until a compaction drops it, and an iterator steps over each one.
+//! Without this table, a scan from the front of a queue would pay for every row that ever left the queue. A scan that
+//! passes many tombstones reports the empty range as a gap. A write into a gap splits it.
 //!
-//! The table is a cache of one node: it changes no answer, and starts empty. Moments are RocksDB's sequence numbers.
+//! The table is a node-local cache. It starts empty and never changes a result. Snapshots are identified by RocksDB's
+//! sequence numbers.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Included, Unbounded};
@@ -15,11 +16,12 @@ use quorate_state_machine::view::successor;
 
 use super::deleted::KeyRange;
 
-/// A jump needs a new iterator, which costs about as much as passing this many tombstones.
+/// Skipping a gap needs a new iterator, which costs about as much as passing this many tombstones.
 pub(super) const TOMBSTONES_MIN: u64 = 32;
-/// Each takes about 200 bytes. When there are more, the half with the fewest tombstones is forgotten.
+/// The maximum number of gaps, about 200 bytes each. When it is reached, the half with the fewest tombstones is
+/// dropped.
 const GAPS_MAX: usize = 4096;
-/// The estimate for a range that was deleted as a whole.
+/// The number of tombstones assumed for a range that was deleted as a whole.
 const ROWS_OF_A_RANGE: u64 = 8 * TOMBSTONES_MIN;
 
 #[derive(Default)]
@@ -30,26 +32,28 @@ pub(super) struct Gaps {
 
 #[derive(Default)]
 struct Table {
-    /// By their first keys. They do not overlap.
+    /// The gaps by their first key. They do not overlap.
     gaps: BTreeMap<Vec<u8>, Gap>,
-    /// Snapshots from this one on contain every write that the table was told of.
+    /// The first snapshot that contains every write reported to the table.
     written: u64,
 }
 
 #[derive(Debug, Clone)]
 struct Gap {
-    /// Excluded.
+    /// The end of the gap (exclusive).
     to: Vec<u8>,
-    /// Writes after this snapshot have put no row here.
+    /// No write after this snapshot has put a row into the gap.
     since: u64,
-    /// It was empty in that snapshot. A scan that a write has overtaken cannot know this, so a later scan must confirm it.
+    /// Whether the gap is known to be empty in snapshot `since`. If a write happened during the scan that found the
+    /// gap, a later scan must confirm it.
     is_confirmed: bool,
-    /// An estimate of what a jump saves.
+    /// The estimated number of tombstones that skipping the gap avoids.
     tombstones: u64,
 }
 
 impl Gaps {
-    /// The only writer calls this before it writes. Snapshots from `snapshot` on will contain the changes.
+    /// Updates the gaps for `changes`. The single writer must call this before it writes them. Snapshots from
+    /// `snapshot` on will contain the changes.
     pub(super) fn will_change(&self, changes: &[Change], snapshot: u64) {
         let mut table = self.write();
         table.written = snapshot;
@@ -62,12 +66,13 @@ impl Gaps {
         }
     }
 
-    /// A scan of the snapshot has passed so many tombstones between these keys, and found no row.
+    /// Records that a scan of `snapshot` passed `tombstones` tombstones between `from` and `to`, and found no row.
     pub(super) fn found_empty(&self, from: &[u8], to: &[u8], tombstones: u64, snapshot: u64) {
         self.write().add(from, to, tombstones, snapshot);
     }
 
-    /// The first gap that a scan of the snapshot meets between these keys. It may reach beyond them.
+    /// Returns the first gap that a scan of `snapshot` reaches between `from` and `to`. The gap may extend beyond these
+    /// keys.
     pub(super) fn nearest(&self, from: &[u8], to: &[u8], reverse: bool, snapshot: u64) -> Option<KeyRange> {
         let table = self.read();
         let mut usable = table
@@ -92,13 +97,14 @@ impl Table {
         (key < gap.to.as_slice()).then_some(start)
     }
 
-    /// `from` must be below `to`.
+    /// Returns the gaps that overlap the range. `from` must be below `to`.
     fn overlapping(&self, from: &[u8], to: &[u8]) -> impl DoubleEndedIterator<Item = (&Vec<u8>, &Gap)> {
         let first = self.containing(from).map_or(from, Vec::as_slice);
         self.gaps.range::<[u8], _>((Included(first), Excluded(to)))
     }
 
-    /// Each side gets half of the estimate, so that rows appended to a queue leave only a few gaps between them.
+    /// Splits the gap that contains `key`. Each side gets half of the estimate, and small gaps are dropped, so
+    /// appending rows to a queue leaves only a few gaps between them.
     fn split(&mut self, key: &[u8]) {
         let Some(start) = self.containing(key).cloned() else {
             return;
@@ -112,8 +118,8 @@ impl Table {
         }
     }
 
-    /// The range is empty in the snapshot. The parts that are new stay separate gaps until the next call, so that scans of
-    /// slightly older snapshots can still use the old parts.
+    /// Records that the range is empty in `snapshot`. Newly covered parts stay separate gaps until the next call, so
+    /// that scans of slightly older snapshots can still use the existing parts.
     fn add(&mut self, from: &[u8], to: &[u8], tombstones: u64, snapshot: u64) {
         if from >= to {
             return;
@@ -143,7 +149,7 @@ impl Table {
         }
     }
 
-    /// Removes the gaps that overlap the range, and joins confirmed ones that touch.
+    /// Removes and returns the gaps that overlap the range, merging adjacent confirmed ones.
     fn take_joined(&mut self, from: &[u8], to: &[u8]) -> Vec<(Vec<u8>, Gap)> {
         let starts: Vec<Vec<u8>> = self.overlapping(from, to).map(|(start, _)| start.clone()).collect();
         let mut joined: Vec<(Vec<u8>, Gap)> = Vec::new();
@@ -169,7 +175,7 @@ impl Table {
             let mut all: Vec<_> = std::mem::take(&mut self.gaps).into_iter().collect();
             all.sort_by_key(|(_, gap)| gap.tombstones);
             self.gaps = all.split_off(GAPS_MAX / 2).into_iter().collect();
-            // Compactions drop tombstones unnoticed, so old estimates must fade.
+            // Compactions drop tombstones without notice, so old estimates must decay.
             self.gaps.values_mut().for_each(|gap| gap.tombstones /= 2);
         }
         self.gaps.insert(start, gap);
@@ -181,7 +187,7 @@ mod tests {
     use super::super::tests::put;
     use super::*;
 
-    /// The gaps that a scan of the snapshot would jump over.
+    /// Returns the gaps that a scan of `snapshot` would skip.
     fn usable(gaps: &Gaps, snapshot: u64) -> Vec<String> {
         let (mut found, mut from) = (Vec::new(), b"a".to_vec());
         while let Some((start, to)) = gaps.nearest(&from, b"z", false, snapshot) {
@@ -208,7 +214,8 @@ mod tests {
         gaps.found_empty(b"c", b"m", 1000, 5);
         gaps.found_empty(b"c", b"m", 1000, 5);
         assert!(usable(&gaps, 9).is_empty());
-        // The second scan is overtaken too. The gap has been split by all writes that it could not see.
+        // A write also happens during the second scan. The gap was already split by every write that the scan could not
+        // see.
         gaps.will_change(&[put("f", "")], 7);
         gaps.found_empty(b"c", b"m", 1000, 6);
         assert_eq!(usable(&gaps, 7), ["c..f", "f\\x00..m"]);

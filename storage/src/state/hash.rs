@@ -1,4 +1,4 @@
-//! The hash by which replicas are compared, and how it is taken of a moment that has passed.
+//! The state hash that is used to compare replicas, and its deferred computation over an earlier snapshot.
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread::{Builder, JoinHandle};
@@ -6,10 +6,10 @@ use std::thread::{Builder, JoinHandle};
 use quorate_state_machine::Fatal;
 use xxhash_rust::xxh3::Xxh3;
 
-/// Hashes the state as it was when this was made. Called or dropped, it ends.
+/// Computes the hash of the state as it was when this value was created. Calling or dropping it releases the snapshot.
 pub type HashLater = Box<dyn FnOnce() -> Result<u128, Fatal> + Send>;
 
-/// The hash of [`super::StateStore::state_hash`], fed with keys in ascending order.
+/// The hasher for [`super::StateStore::state_hash`]. Rows must be added in ascending key order.
 pub(super) struct StateHash(Xxh3);
 
 impl StateHash {
@@ -17,7 +17,7 @@ impl StateHash {
         Self(Xxh3::new())
     }
 
-    /// Lengths go in first, so that no two different states run together into the same bytes.
+    /// Adds a row. The lengths are hashed first, so that different states never produce the same input bytes.
     pub(super) fn add(&mut self, key: &[u8], value: &[u8]) {
         self.0.update(&(key.len() as u64).to_be_bytes());
         self.0.update(&(value.len() as u64).to_be_bytes());
@@ -30,12 +30,12 @@ impl StateHash {
     }
 }
 
-/// What the thread of [`on_thread`] gives: a hash, or nothing if nobody wants it any more.
+/// The result of the thread of [`on_thread`]. `None` if the hash was not requested.
 pub(super) type Hashed = Option<Result<u128, Fatal>>;
 
-/// Runs `work` on a thread of its own, up to its call of [`Moment::wait`], and lets it go on when the
-/// hash is wanted. A snapshot of RocksDB borrows its database, so it can neither be returned nor be
-/// stored beside it without unsafe code; on the stack of a thread it can live as long as it likes.
+/// Runs `work` on a new thread until it calls [`Moment::wait`], and lets it continue when the hash is requested. A
+/// RocksDB snapshot borrows its database, so it cannot be returned or stored next to the database without unsafe code.
+/// On a thread's stack it can live as long as needed.
 pub(super) fn on_thread(work: impl FnOnce(&Moment) -> Hashed + Send + 'static) -> HashLater {
     let (taken_by, taken) = channel();
     let (want, wanted) = channel();
@@ -52,7 +52,7 @@ pub(super) fn on_thread(work: impl FnOnce(&Moment) -> Hashed + Send + 'static) -
             return Box::new(move || Err(Fatal::Io(format!("start a thread for the state's hash: {error}"))));
         }
     };
-    // Fails if the thread has panicked; then joining it tells.
+    // This fails if the thread has panicked. Joining the thread reports that later.
     let _ = taken.recv();
     let waiting = Waiting {
         want: Some(want),
@@ -61,20 +61,20 @@ pub(super) fn on_thread(work: impl FnOnce(&Moment) -> Hashed + Send + 'static) -
     Box::new(move || waiting.hash())
 }
 
-/// Given to the thread.
+/// The hashing thread's side of the two channels.
 pub(super) struct Moment {
     taken: Sender<()>,
     wanted: Receiver<()>,
 }
 
 impl Moment {
-    /// Says that the snapshot is taken, and waits; false if the hash is not wanted any more.
+    /// Reports that the snapshot is taken, then waits for the request. Returns `false` if the hash is not needed.
     pub(super) fn wait(&self) -> bool {
         self.taken.send(()).is_ok() && self.wanted.recv().is_ok()
     }
 }
 
-/// Ends the thread when it is dropped, so that nothing holds the database after it.
+/// Stops the hashing thread when dropped, so that the thread releases the database.
 struct Waiting {
     want: Option<Sender<()>>,
     thread: Option<JoinHandle<Hashed>>,
@@ -83,7 +83,7 @@ struct Waiting {
 impl Waiting {
     fn hash(mut self) -> Result<u128, Fatal> {
         if let Some(want) = &self.want {
-            // Fails if the thread has panicked, as above.
+            // This fails if the thread has panicked, which the join below reports.
             let _ = want.send(());
         }
         match self.thread.take().map(JoinHandle::join) {
@@ -97,7 +97,7 @@ impl Drop for Waiting {
     fn drop(&mut self) {
         drop(self.want.take());
         if let Some(thread) = self.thread.take() {
-            // It has nothing to say: nobody has asked it.
+            // The hash was not requested, so the result does not matter.
             let _ = thread.join();
         }
     }

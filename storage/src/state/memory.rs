@@ -1,4 +1,4 @@
-//! The state in memory: the twin of [`super::RocksState`] in fast tests and in the simulation.
+//! The in-memory state, which replaces [`super::RocksState`] in fast tests and in the simulation.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -13,16 +13,16 @@ use super::{Applied, HashLater, StateStore, USER_KEYS_FROM, applied, refuse_rese
 use crate::log::LogId;
 use crate::small_file;
 
-/// Writes after which the twin syncs by itself, as RocksDB does when a memtable is full, so that the
-/// journal has a bound.
+/// The number of unsynced writes after which the state syncs itself, as RocksDB does when a memtable is full. This
+/// bounds `Inner::journal`.
 const JOURNAL_WRITES_MAX: usize = 4096;
 
-/// The one file of a checkpoint.
+/// The name of a checkpoint's only file.
 const FILE: &str = "state";
 
 #[derive(Debug, Clone, Default)]
 struct Image {
-    /// Shared with copies of it, up to the next change.
+    /// Shared with clones until the next change (copy on write).
     rows: Arc<BTreeMap<Vec<u8>, Vec<u8>>>,
     applied: Applied,
     installed: Option<LogId>,
@@ -50,7 +50,7 @@ impl Image {
 struct Inner {
     readable: Image,
     durable: Image,
-    /// What separates the two.
+    /// The writes that are in `readable` but not yet in `durable`.
     journal: Vec<(Vec<Change>, Applied)>,
 }
 
@@ -62,11 +62,11 @@ impl Inner {
     }
 }
 
-/// A handle of the state.
+/// A handle to the state.
 #[derive(Clone, Default)]
 pub struct MemoryState {
-    /// Readers share it for as long as they read. A panic under it cannot leave it half written:
-    /// only allocation could fail in [`Image::apply`]. Never held across an await.
+    /// Read-locked for the duration of each read, and never held across an await. A panic cannot leave the state half
+    /// written, because only allocation can fail in [`Image::apply`].
     inner: Arc<RwLock<Inner>>,
 }
 
@@ -75,17 +75,17 @@ impl MemoryState {
         Self::default()
     }
 
-    /// The state as a restarted process may find it at worst: without what was not synced.
+    /// Simulates a crash that loses all unsynced writes, and returns the state that a restarted process would find.
     pub fn crash(&self) -> MemoryState {
         self.crash_keeping(0)
     }
 
-    /// Writes that were not synced, so that a crash may lose them.
+    /// Returns the number of unsynced writes, which a crash may lose.
     pub fn unsynced(&self) -> usize {
         self.shared().journal.len()
     }
 
-    /// The same, but the first of the writes that were not synced had reached the disk.
+    /// Like `crash`, but the first `writes` unsynced writes survive.
     pub fn crash_keeping(&self, writes: usize) -> MemoryState {
         let mut durable = self.shared().durable.clone();
         for (changes, applied) in self.shared().journal.iter().take(writes) {
@@ -172,7 +172,7 @@ impl StateStore for MemoryState {
         })
     }
 
-    /// Nothing stays of what was deleted.
+    /// Does nothing, because deleted rows are freed immediately.
     fn reclaim(&self) -> Result<(), Fatal> {
         Ok(())
     }
@@ -199,7 +199,8 @@ impl View for Image {
     }
 }
 
-/// Length-prefixed strings: `Applied`, then keys and values in turn; a checksum at the end.
+/// Writes a checkpoint as length-prefixed byte strings: `Applied`, then alternating keys and values. A checksum follows
+/// at the end.
 fn save(dir: &Path, image: &Image) -> std::io::Result<()> {
     std::fs::create_dir(dir)?;
     let mut bytes = Vec::new();
@@ -233,7 +234,7 @@ fn load(dir: &Path) -> std::io::Result<Image> {
     while let Some((length, after)) = rest.split_first_chunk::<8>() {
         let length = u64::from_be_bytes(*length) as usize;
         let Some((part, after)) = after.split_at_checked(length) else {
-            return Err(damaged("it is cut".to_owned()));
+            return Err(damaged("it is truncated".to_owned()));
         };
         parts.push(part.to_vec());
         rest = after;

@@ -1,8 +1,8 @@
-//! The applied state: what the log's entries have made of each other, up to `last`.
+//! The applied state: the result of applying the log's entries, up to `last`.
 //!
-//! [`StateStore`] is the contract; [`RocksState`] keeps it on a disk, [`MemoryState`] is its twin.
-//! A write is atomic but not synced: the Raft log is what makes the state durable, and after a crash the
-//! state is what it was after some write, which says of itself how far that was ([`Applied`]).
+//! [`StateStore`] is the contract. [`RocksState`] implements it on disk, and [`MemoryState`] in memory. A write is
+//! atomic but not synced, because the Raft log provides the durability. After a crash, the state is as it was after
+//! some earlier write, and [`Applied`] records which one.
 
 mod applied;
 mod at_rest;
@@ -37,78 +37,80 @@ pub use rocks::RocksState;
 
 use crate::log::LogId;
 
-/// How far the log has been applied; written with the changes it speaks of, in one batch.
+/// How far the log has been applied. It is written in the same batch as the changes of those entries.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct Applied {
     pub last: Option<LogId>,
-    /// Opaque here.
+    /// The encoded Raft membership, opaque to this crate.
     pub membership: Vec<u8>,
 }
 
-/// Every key of the state machine begins with its space, four bytes, and spaces count from 1: what
-/// lies in space 0 is the store's own. Views do not show it, the hash skips it, changes to it are
-/// refused.
+/// The key prefix that is reserved for the store itself. Every key of the state machine begins with its four-byte
+/// space, and spaces count from 1. Keys in space 0 are hidden from views, excluded from the hash, and cannot be
+/// changed.
 const OWN_SPACE: [u8; 4] = [0, 0, 0, 0];
 
-/// What RocksDB makes again whenever it opens a directory: the lock, and texts for people.
+/// The name prefixes of files that RocksDB recreates whenever it opens a directory: its lock and its text logs.
 const SCRATCH: [&str; 2] = ["LOCK", "LOG"];
 
-/// The smallest key that a view shows.
+/// The smallest key that is visible in a view.
 const USER_KEYS_FROM: &[u8] = &[0, 0, 0, 1];
 
 pub trait StateStore: Clone + Send + Sync + 'static {
-    /// Runs `f` over one consistent snapshot. It may take its time (writes go on), but must not
-    /// call back into this store.
+    /// Runs `f` on one consistent snapshot. `f` may be slow, as writes continue meanwhile, but it must not call back
+    /// into this store.
     fn read<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R;
 
-    /// The same for rows that are seldom asked for again, or that the caller remembers himself: such a read does not
-    /// push out what readers come back for.
+    /// Like `read`, but bypasses the row cache, so that it does not evict frequently read rows. Use it for rows that
+    /// are rarely read again or that the caller caches itself.
     fn read_once<R>(&self, f: impl FnOnce(&dyn View) -> R) -> R {
         self.read(f)
     }
 
     fn applied(&self) -> Result<Applied, Fatal>;
 
-    /// The end of the last installed snapshot. A state above the log's end is explained by this
-    /// or by nothing but a log that was lost.
+    /// Returns the last log id of the most recently installed snapshot. If the state is ahead of the log's end and this
+    /// does not explain it, the log has lost data.
     fn installed(&self) -> Option<LogId>;
 
-    /// All changes, in order, with `applied`: all or nothing. Not durable: a crash may take the last writes away.
+    /// Atomically writes the changes, in order, together with `applied`. The write is not durable: a crash may lose the
+    /// latest writes.
     fn write(&self, changes: Vec<Change>, applied: &Applied) -> Result<(), Fatal>;
 
-    /// Makes all earlier writes durable. Takes some tenths of a second, and longer where flushes and compactions are behind:
-    /// call it from a thread that may block.
+    /// Makes all earlier writes durable. Takes a few tenths of a second, or longer if flushes and compactions are
+    /// behind, so call it from a thread that may block.
     fn sync(&self) -> Result<(), Fatal>;
 
-    /// What was applied up to here survives a crash, and perhaps more. Takes no time.
+    /// Returns the last log id whose changes are certain to survive a crash. Later changes may survive too. Does not
+    /// block.
     fn durable(&self) -> Option<LogId>;
 
-    /// Makes all earlier writes durable, and a durable, complete copy in `dir`, which must not exist and must be on the same file
-    /// system; tells what it contains. Writes go on meanwhile, so that this may be later than what
-    /// was applied when it began. Slow: call it off the apply path, from a thread that may block.
+    /// Makes all earlier writes durable, and creates a complete, durable copy of the state in `dir`. `dir` must not
+    /// exist and must be on the same file system. Returns how far the copy is applied, which may be later than at the
+    /// start of the call, because writes continue meanwhile. This is slow: call it outside the apply path, from a
+    /// thread that may block.
     fn checkpoint(&self, dir: &Path) -> Result<Applied, Fatal>;
 
-    /// Replaces the state by the checkpoint in `dir`, durably and at once; `dir` is used up. Reads
-    /// that have begun finish on the old state. After an error the old state is still there.
+    /// Atomically and durably replaces the state with the checkpoint in `dir`, consuming `dir`. Reads in progress
+    /// finish on the old state. After an error the old state remains in place.
     fn install(&self, dir: &Path) -> Result<Applied, Fatal>;
 
-    /// Equal for equal keys and values, whatever made them and however they lie on disk.
+    /// Returns a hash of all keys and values. It does not depend on how they were written or on their layout on disk.
     fn state_hash(&self) -> Result<u128, Fatal> {
         self.hash_later()()
     }
 
-    /// Takes a snapshot now, which is cheap, and hashes it when it is called, from whichever thread;
-    /// writes and installations go on meanwhile. Keeps what it will hash, deleted rows and a replaced
-    /// state too, until it is called or dropped.
+    /// Takes a snapshot, which is cheap, and returns a function that hashes it and may run on any thread. Writes and
+    /// installations continue meanwhile. The snapshot's data, including deleted rows and a replaced state, is retained
+    /// until the function is called or dropped.
     fn hash_later(&self) -> HashLater;
 
-    /// Gives the space of deleted ranges back now rather than in the store's own time. Slow: call it
-    /// from a thread that may block, now and then; writes go on.
+    /// Frees the disk space of deleted ranges without waiting for the store's own schedule. This is slow: call it
+    /// occasionally, from a thread that may block. Writes continue meanwhile.
     fn reclaim(&self) -> Result<(), Fatal>;
 }
 
-/// Changes must stay away from the store's own keys: a wrong one would destroy what the store says
-/// of itself.
+/// Rejects changes to the store's reserved keys, which could destroy the store's own metadata.
 fn refuse_reserved(changes: &[Change]) -> Result<(), Fatal> {
     let key = |change: &Change| match change {
         Change::Put { key, .. } | Change::Delete { key } | Change::DeleteRange { from: key, .. } => key.clone(),

@@ -1,19 +1,20 @@
-//! What can be set about a state on disk, and what it counts.
+//! The options and statistics of the on-disk state.
 
 /// The default of [`StateOptions::block_cache_bytes`].
 pub const BLOCK_CACHE_BYTES: usize = 48 << 20;
 
-/// The defaults are for a node that shares a small machine: together with the log's they stay below
-/// the 300 MB that a node with a million messages may take.
+/// The defaults suit a node that shares a small machine. Together with the log's defaults, they stay below the memory
+/// budget of 300 MB for a node with a million messages.
 #[derive(Debug, Clone)]
 pub struct StateOptions {
-    /// Uncompressed blocks kept in memory, filters and indexes among them, so that this bounds what
-    /// reading takes. Enough for the recent pages of the busy rooms; the rest is in the kernel's cache.
+    /// The size of the cache of uncompressed blocks. It includes filters and indexes, so it bounds the memory used for
+    /// reads. The default holds the recent pages of busy rooms, and other data comes from the kernel's page cache.
     pub block_cache_bytes: usize,
-    /// RocksDB's memtable, or up to a quarter less; one or two of them take memory, four if the disk is behind. Smaller ones mean more
-    /// compaction, larger ones a longer recovery after a crash: what is in them only is applied again from the Raft log.
+    /// The size of RocksDB's memtable, reduced at random by up to a quarter. One or two memtables are in memory, or
+    /// four if the disk is behind. Smaller ones cause more compaction. Larger ones lengthen recovery after a crash,
+    /// because unflushed writes are applied again from the Raft log.
     pub write_buffer_bytes: usize,
-    /// Flushes and compactions at a time: with two cores, more would take them from the writers.
+    /// The number of concurrent flushes and compactions. On two cores, more would take CPU time from the writers.
     pub background_jobs: i32,
 }
 
@@ -29,13 +30,13 @@ impl Default for StateOptions {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct StateStats {
-    /// Bytes of the state's files.
+    /// The total size of the state's files.
     pub disk_bytes: u64,
-    /// RocksDB's estimate.
+    /// The number of keys, as estimated by RocksDB.
     pub keys: u64,
     /// Bytes in memory that were not yet flushed to a table.
     pub memtable_bytes: u64,
     pub block_cache_bytes: u64,
-    /// Batches written since the state was opened.
+    /// The number of batches written since the state was opened.
     pub writes: u64,
 }

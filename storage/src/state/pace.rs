@@ -1,10 +1,12 @@
-//! Compactions that keep out of the way.
+//! Throttles compactions so that they do not delay requests.
 //!
-//! A compaction takes a core for seconds, and the nodes of a cluster hold the same rows, so they tend to compact at the
-//! same time. Under load it rests for most of the time, so that whoever answers requests finds a core free, and the
-//! work is spread over the time in which its rows were written, or read. RocksDB's own bound, of bytes a second, is either too low
-//! for a burst or too high to matter; but it shows each row that it compacts to a filter. This one keeps them all, and
-//! takes its time. (Rows that are deleted, or written anew since, it does not see: they are dropped without a rest.)
+//! A compaction occupies a core for seconds. The nodes of a cluster hold the same rows, so they tend to compact at the
+//! same time. Under load, a compaction therefore sleeps most of the time. This leaves a core free for requests, and
+//! spreads the work over the period in which the rows are written or read.
+//!
+//! RocksDB's own limit, in bytes per second, is either too low for a burst or too high to matter. Instead, the throttle
+//! is a compaction filter, which RocksDB calls for each row. It keeps every row and sleeps at intervals. Deleted and
+//! overwritten rows do not reach the filter, so they are dropped without any sleep.
 
 use std::ffi::CStr;
 use std::sync::Arc;
@@ -14,40 +16,42 @@ use std::time::{Duration, Instant};
 use rocksdb::compaction_filter::{CompactionFilter, Decision};
 use rocksdb::compaction_filter_factory::{CompactionFilterContext, CompactionFilterFactory};
 
-/// What RocksDB calls it in its files of options.
+/// The filter's name in RocksDB's OPTIONS files.
 const NAME: &CStr = c"quorate.pace";
 
-/// So many tables of the youngest level make RocksDB compact them.
+/// The number of level 0 tables that triggers a compaction.
 pub(super) const COMPACT_FROM: u64 = 8;
-/// Parts of rest to one part of work, while there are fewer tables than that: the further a compaction falls behind what is
-/// written, the less it rests, and it finds its own balance. From the last on it does not rest: RocksDB slows writes down soon.
+/// Pairs of a number of level 0 tables and the ratio of sleep to work that applies below that number. The further
+/// compaction falls behind the writes, the less it sleeps, so it finds its own balance. From the last number on it does
+/// not sleep at all, because RocksDB will soon slow down writes.
 const RESTS: [(u64, u32); 4] = [(11, 7), (14, 3), (17, 2), (20, 1)];
-/// RocksDB's two bounds: from the one on it slows writes down, at the other it stops them.
+/// The number of level 0 tables at which RocksDB slows down writes. At `STOP_AT` it stops them.
 pub(super) const SLOW_DOWN_FROM: u64 = 28;
 pub(super) const STOP_AT: u64 = 44;
 
-/// Nothing read or written for so long: nobody is in a hurry, so a compaction need not wait.
+/// After this time without reads or writes, the node counts as idle and compactions do not sleep.
 const QUIET: Duration = Duration::from_millis(100);
-/// The shortest piece of work between two rests: long against a switch of threads, short against an fsync and a round
-/// trip, which is what a request waits for anyway.
+/// The minimum working time between two sleeps. It is long compared to a context switch, and short compared to the
+/// fsync and round trip that a request waits for anyway.
 const WORK: Duration = Duration::from_millis(1);
-/// The longest rest: a piece of work is much longer than [`WORK`] only when the thread stood still, and need not be made up for.
+/// The maximum sleep. Work only takes much longer than [`WORK`] when the thread was stalled, and that needs no
+/// compensation.
 const REST_MAX: Duration = Duration::from_millis(20);
-/// Looking at the clock for every row would take longer than some rows do. So much of rows and bytes takes some tenths of a
-/// millisecond.
+/// The clock is read after this many rows, or after `BYTES_BETWEEN_LOOKS` bytes. Either takes a few tenths of a
+/// millisecond. Reading the clock for every row would cost more than some rows do.
 const ROWS_BETWEEN_LOOKS: usize = 128;
 const BYTES_BETWEEN_LOOKS: usize = 64 << 10;
 
-/// How much the state is asked for, as those who read and write tell.
+/// The current load on the state, as reported by readers and writers.
 #[derive(Debug)]
 pub(super) struct Load {
     began: Instant,
-    /// Since `began`, of the last read or write.
+    /// The time of the last read or write, since `began`.
     last_use_us: AtomicU64,
-    /// Tables of the youngest level at some use of the last [`QUIET`].
+    /// The number of level 0 tables, refreshed by a read or write at most once per [`QUIET`].
     young_tables: AtomicU64,
     counted_us: AtomicU64,
-    /// Those who wait for a compaction now.
+    /// The number of callers that are waiting for a compaction.
     waiters: AtomicUsize,
 }
 
@@ -55,7 +59,7 @@ impl Load {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
             began: Instant::now(),
-            // As if nobody had come for long.
+            // The state starts out as if it had not been used.
             last_use_us: AtomicU64::new(0),
             young_tables: AtomicU64::new(0),
             counted_us: AtomicU64::new(0),
@@ -63,13 +67,15 @@ impl Load {
         })
     }
 
-    /// Until it is dropped somebody waits for the space that compactions free, and none of them rests.
+    /// Disables sleeping until the returned guard is dropped. Used while a caller waits for compactions to free disk
+    /// space.
     pub(super) fn hurry(&self) -> Hurry<'_> {
         self.waiters.fetch_add(1, Ordering::Relaxed);
         Hurry(self)
     }
 
-    /// Something is read, or was written. Counting the tables takes a lock of RocksDB's, so it is done now and then.
+    /// Records a read or write. Counting the tables takes a RocksDB lock, so `young_tables` is only called
+    /// occasionally.
     pub(super) fn used(&self, young_tables: impl FnOnce() -> u64) {
         let now_us = self.us_at(Instant::now());
         self.last_use_us.store(now_us, Ordering::Relaxed);
@@ -85,7 +91,7 @@ impl Load {
         self.last_use_us.load(Ordering::Relaxed) > 0
     }
 
-    /// Parts of rest to one part of work.
+    /// Returns the current ratio of sleep to work.
     fn rest(&self, now: Instant) -> u32 {
         let quiet_us = self.us_at(now).saturating_sub(self.last_use_us.load(Ordering::Relaxed));
         if quiet_us > QUIET.as_micros() as u64 || self.waiters.load(Ordering::Relaxed) > 0 {
@@ -110,7 +116,7 @@ impl Drop for Hurry<'_> {
     }
 }
 
-/// Makes a [`Paced`] for each compaction.
+/// Creates a [`Paced`] filter for each compaction.
 pub(super) struct Pace(pub(super) Arc<Load>);
 
 impl CompactionFilterFactory for Pace {
@@ -130,17 +136,17 @@ impl CompactionFilterFactory for Pace {
     }
 }
 
-/// One compaction.
+/// The filter that throttles one compaction.
 pub(super) struct Paced {
     load: Arc<Load>,
-    /// Since the last look at the clock.
+    /// The rows processed since the clock was last read.
     rows: usize,
     bytes: usize,
     worked_since: Instant,
 }
 
 impl Paced {
-    /// After some rows: how long to rest now.
+    /// Returns how long to sleep, or `None` if the filter has not worked long enough yet.
     fn due(&self, now: Instant) -> Option<Duration> {
         let worked = now.duration_since(self.worked_since);
         (worked >= WORK).then(|| (worked * self.load.rest(now)).min(REST_MAX))
@@ -170,7 +176,7 @@ impl CompactionFilter for Paced {
 mod tests {
     use super::*;
 
-    /// In use at this moment, when there were so many tables.
+    /// Returns a `Load` with `young_tables` level 0 tables, and the time of its last use.
     fn load(young_tables: u64) -> (Arc<Load>, Instant) {
         let load = Load::new();
         load.young_tables.store(young_tables, Ordering::Relaxed);
@@ -206,7 +212,7 @@ mod tests {
         let (load, now) = load(COMPACT_FROM);
         assert_eq!(load.rest(now + QUIET), 7);
         assert_eq!(load.rest(now + QUIET + Duration::from_millis(1)), 0);
-        assert_eq!(Load::new().rest(now), 0, "nor before the first one");
+        assert_eq!(Load::new().rest(now), 0, "no sleep before the first use");
     }
 
     #[test]
@@ -237,14 +243,14 @@ mod tests {
         for (rows, value) in [(ROWS_BETWEEN_LOOKS, &[][..]), (1, &[0; BYTES_BETWEEN_LOOKS])] {
             let mut paced = paced(
                 &load,
-                Instant::now().checked_sub(WORK).expect("the machine runs for longer"),
+                Instant::now().checked_sub(WORK).expect("the uptime is long enough"),
             );
             let before = paced.worked_since;
             for row in 1..=rows {
                 assert_eq!(paced.worked_since, before, "row {row}");
                 assert!(matches!(paced.filter(1, &[], value), Decision::Keep));
             }
-            assert!(paced.worked_since >= before + 8 * WORK, "it has rested");
+            assert!(paced.worked_since >= before + 8 * WORK, "it has slept");
         }
     }
 
@@ -257,7 +263,7 @@ mod tests {
         let long_ago = load
             .began
             .checked_sub(2 * QUIET)
-            .expect("the machine runs for longer than that");
+            .expect("the uptime is long enough");
         let load = Load {
             began: long_ago,
             ..Arc::into_inner(load).unwrap()

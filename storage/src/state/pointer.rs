@@ -1,8 +1,7 @@
-//! Which of the directories below `state/` is the state.
+//! The POINTER file, which names the directory below `state/` that holds the current state.
 //!
-//! Each installed snapshot gets a directory of its own (`gen-N`). The file POINTER names the current
-//! one and is replaced atomically: that is the moment of the installation. What it does not name is
-//! left over from a crash.
+//! Each installed snapshot gets its own directory (`gen-N`). An installation takes effect when POINTER is atomically
+//! replaced. Any other generation found at startup is left over from a crash.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,7 +15,7 @@ const VERSION: u64 = 1;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Pointer {
     pub(super) generation: u64,
-    /// The end of the snapshot from which the generation began; none for the first.
+    /// The last log id of the snapshot that this generation started from. `None` for the first generation.
     pub(super) installed: Option<LogId>,
 }
 
@@ -30,7 +29,7 @@ impl Pointer {
         state_dir.join(format!("gen-{}", self.generation))
     }
 
-    /// None if there never was a state here.
+    /// Reads the pointer. Returns `None` if the file does not exist.
     pub(super) fn load(state_dir: &Path) -> Result<Option<Pointer>, OpenError> {
         let path = path(state_dir);
         let corrupt = |reason: String| OpenError::corrupt(path.display().to_string(), reason);
@@ -53,13 +52,13 @@ impl Pointer {
         let installed = match lines.get("installed").map(|text| parse_log_id(text)) {
             None => None,
             Some(Some(id)) => Some(id),
-            Some(None) => return Err(corrupt("its installed log id is none".to_owned())),
+            Some(None) => return Err(corrupt("its installed log id is invalid".to_owned())),
         };
         Ok(Some(Pointer { generation, installed }))
     }
 
-    /// Whether a directory without a pointer must have had one: the first generation is made before
-    /// it, all others after it.
+    /// Returns whether `state_dir` must have had a pointer. The first generation is created before the pointer, and all
+    /// others after it.
     pub(super) fn has_been(state_dir: &Path) -> io::Result<bool> {
         for entry in std::fs::read_dir(state_dir)? {
             let path = entry?.path();
@@ -70,7 +69,7 @@ impl Pointer {
         Ok(false)
     }
 
-    /// Durable when it returns.
+    /// Writes the pointer durably.
     pub(super) fn save(&self, state_dir: &Path) -> io::Result<()> {
         let mut lines = vec![
             ("version", VERSION.to_string()),
@@ -104,7 +103,7 @@ fn path(state_dir: &Path) -> PathBuf {
     state_dir.join("POINTER")
 }
 
-/// The form of [`LogId`]'s `Display`.
+/// Parses the output of [`LogId`]'s `Display`.
 fn parse_log_id(text: &str) -> Option<LogId> {
     let mut numbers = text.split('-').map(|part| part.parse::<u64>().ok());
     let id = LogId {
@@ -138,7 +137,7 @@ mod tests {
             pointer.save(dir.path()).unwrap();
             assert_eq!(Pointer::load(dir.path()).unwrap(), Some(pointer));
         }
-        // What older programs have written must stay readable: this form never changes.
+        // Files written by older builds must stay readable, so this format must never change.
         let golden = "version 1\ngeneration 7\ninstalled 3-1-12\ncrc32 13c700cf\n";
         assert_eq!(std::fs::read_to_string(path(dir.path())).unwrap(), golden);
         std::fs::write(path(dir.path()), "generation 9").unwrap();

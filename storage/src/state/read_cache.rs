@@ -1,11 +1,10 @@
-//! Rows that readers ask for again and again, in memory: the callers, the rooms, their tails, the memberships, the last
-//! messages. The tables have them too, but between two compactions a lookup asks the filter of each young table, often of
-//! a dozen.
+//! An in-memory cache of frequently read rows: callers, rooms, room tails, memberships and the latest messages. Without
+//! it, a lookup between two compactions checks the filter of each level 0 table, often a dozen of them.
 //!
-//! Readers have snapshots of different moments, and RocksDB numbers them. A row that was read at one moment is what a reader of
-//! another one would find as well if nobody has changed it up to the later of the two; so the cache need not be told what a
-//! row is now, only, and before it is changed, that it will be. That is noted for a hash of the key:
-//! two keys of one hash cost each other a lookup now and then, and nothing else.
+//! Readers use different snapshots, identified by RocksDB's sequence numbers. A row cached from one snapshot is valid
+//! for another snapshot if it has not changed since the earlier of the two. So the writer does not put new values into
+//! the cache. It only announces, before each write, which keys will change. Changes are recorded by a hash of the key,
+//! and a hash collision only causes an occasional extra lookup.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,30 +13,30 @@ use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 use quorate_state_machine::Change;
 
-/// Of all rows together. Beyond it those go that were not asked for again.
+/// The total size of the cached rows. Above it, rows that were not read again are evicted.
 const BYTES_MAX: u64 = 8 << 20;
-/// So many rows of rooms, members and short messages fit.
+/// The approximate number of rows (rooms, members, short messages) that fit into the cache.
 const ROWS_EXPECTED: usize = 25_000;
-/// A row's places in the map and in the allocator, beside its key and value.
+/// The memory that a row needs in the map and the allocator, in addition to its key and value.
 const OVERHEAD_BYTES: usize = 160;
-/// Larger rows are not kept: few are, and many readers of one large message hardly notice a lookup.
+/// Larger rows are not cached. They are rare, and a lookup adds little to the cost of reading a large message.
 const ROW_BYTES_MAX: usize = 2048;
-/// Hashes of keys, half a MiB. A row that does not change is looked up again once another one of its hash has changed: that is one
-/// change in so many.
+/// The number of key hash buckets, which take half a MiB. An unchanged row is looked up again after another key in its
+/// bucket changes, which happens for one change in this many.
 const HASHES: usize = 1 << 16;
 
 pub(super) struct ReadCache {
     rows: Cache<Box<[u8]>, Row, Weigh>,
-    /// By the hash of a key: no snapshot before this number has the last change.
+    /// For each key hash, the first snapshot that may contain the last change.
     changed: Box<[AtomicU64]>,
-    /// The same for deleted ranges, of whatever keys: after one, each row is looked up once more. Only large ones arrive here
-    /// (see [`super::small_ranges`]).
+    /// Like `changed`, but for range deletions of any keys. Each one invalidates all cached rows. Only large ranges get
+    /// here (see [`super::small_ranges`]).
     range_deleted: AtomicU64,
 }
 
 #[derive(Clone)]
 struct Row {
-    /// The number of the snapshot that it was read from.
+    /// The sequence number of the snapshot that the row was read from.
     read_at: u64,
     value: Option<Arc<[u8]>>,
 }
@@ -60,8 +59,8 @@ impl ReadCache {
         }
     }
 
-    /// To be called before the changes are written, by the only one who writes: the first snapshot that will have them
-    /// has this number or a later one, and those without them have earlier ones.
+    /// Invalidates the rows that `changes` affect. The single writer must call this before it writes them. Snapshots
+    /// that contain the changes must have a number of at least `from`, and snapshots without them a lower one.
     pub(super) fn will_change(&self, changes: &[Change], from: u64) {
         for change in changes {
             let changed = match change {
@@ -72,7 +71,7 @@ impl ReadCache {
         }
     }
 
-    /// As a reader sees it whose snapshot has this number.
+    /// Returns the cache as seen by a reader of `snapshot`.
     pub(super) fn at(&self, snapshot: u64) -> ReadCacheAt<'_> {
         ReadCacheAt { cache: self, snapshot }
     }
@@ -93,16 +92,17 @@ pub(super) struct ReadCacheAt<'a> {
 }
 
 impl ReadCacheAt<'_> {
-    /// The row, or that there is none, if that is known.
+    /// Returns the cached value. `Some(None)` means that the row is known not to exist, and `None` is a cache miss.
     pub(super) fn get(&self, key: &[u8]) -> Option<Option<Arc<[u8]>>> {
-        // The row first: all changes up to the snapshot of whoever kept it were noted before.
+        // Load the row before the change markers. Every change up to the row's snapshot was recorded before the row was
+        // cached.
         let row = self.cache.rows.get(key)?;
         self.is_unchanged(key, row.read_at).then_some(row.value)
     }
 
-    /// What was found in the snapshot.
+    /// Caches the result of a lookup in this snapshot.
     pub(super) fn keep(&self, key: &[u8], value: Option<&[u8]>) {
-        // What has changed since is of no use to later readers, and would push out what they have kept.
+        // A row that has changed since this snapshot is useless to later readers, and would replace their newer value.
         let bytes = key.len() + value.map_or(0, <[u8]>::len);
         if bytes <= ROW_BYTES_MAX && self.is_unchanged(key, self.snapshot) {
             let row = Row {
@@ -113,7 +113,7 @@ impl ReadCacheAt<'_> {
         }
     }
 
-    /// Whether the row is the same in both snapshots.
+    /// Returns whether the row is the same in this snapshot and in snapshot `read_at`.
     fn is_unchanged(&self, key: &[u8], read_at: u64) -> bool {
         let changed = self.cache.changed(key).load(Ordering::Acquire);
         let range_deleted = self.cache.range_deleted.load(Ordering::Acquire);
@@ -148,7 +148,7 @@ mod tests {
                 "{snapshot}"
             );
         }
-        assert_eq!(cache.at(4).get(b"a"), None, "it was another one then");
+        assert_eq!(cache.at(4).get(b"a"), None, "the row had another value then");
         cache.will_change(&put(b"b"), 10);
         assert_eq!(value(cache.at(10).get(b"a")), Some(Some(b"1".to_vec())), "another row");
         cache.will_change(&put(b"a"), 11);
@@ -166,7 +166,7 @@ mod tests {
         assert_eq!(cache.at(5).get(b"a"), None);
     }
 
-    /// Who has read before the change may come to keep it after it.
+    /// A reader that read a row before a change may try to cache it after the change.
     #[test]
     fn what_a_late_reader_brings_is_not_taken_for_new() {
         let cache = ReadCache::new();

@@ -1,13 +1,14 @@
-//! The state on a disk.
+//! The on-disk state, stored in RocksDB.
 //!
-//! What is written is in memory until a memtable is full, and in tables from then on: there is no log of RocksDB's beside
-//! Raft's, which is synced before anything is applied. A crash takes away what was in memory only. Memtables
-//! become tables in the order in which they were filled, a write is in one of them, and a table counts once it is synced,
-//! so what is left is what the state was after some write; the Raft log has the rest, because it is purged
-//! only after [`StateStore::sync`].
+//! Writes stay in memory until a memtable is full and is flushed to a table. RocksDB's write-ahead log is disabled,
+//! because the Raft log is synced before anything is applied. A crash loses the writes that were only in memory.
 //!
-//! RocksDB checks the checksum of every block that it reads (`verify_checksums`); a damaged value is an error and never a
-//! wrong answer. How its tables lie on the disk: [`super::rocks_options`].
+//! Each write is contained in one memtable, memtables are flushed in the order in which they were filled, and a table
+//! only counts once it is synced. So after a crash, the state is as it was after some earlier write. The Raft log has
+//! the later entries, because it is purged only after [`StateStore::sync`].
+//!
+//! RocksDB verifies the checksum of every block that it reads (`verify_checksums`), so damage causes an error and never
+//! a wrong result. See [`super::rocks_options`] for the layout of the tables.
 
 use std::fs::DirEntry;
 use std::io;
@@ -39,7 +40,7 @@ use crate::log::LogId;
 use crate::small_file;
 use crate::uneven::uneven;
 
-/// A handle of the state; the last one that is dropped closes it.
+/// A handle to the state. Dropping the last handle closes it.
 #[derive(Clone)]
 pub struct RocksState {
     shared: Arc<Shared>,
@@ -48,31 +49,31 @@ pub struct RocksState {
 struct Shared {
     state_dir: PathBuf,
     options: StateOptions,
-    /// One for all generations.
+    /// Shared by all generations.
     block_cache: Cache,
-    /// By which compactions are paced.
+    /// The load that determines how much compactions are throttled.
     load: Arc<Load>,
-    /// Read-locked for as short as the `Arc` is cloned; replaced by an installation.
+    /// The current generation, replaced by an installation. Read-locked only to clone the `Arc`.
     current: RwLock<Arc<Generation>>,
-    /// Held by whatever changes the state, so that no write goes to a generation that is being
-    /// replaced. Contended only then: there is one applier.
+    /// Held during writes and installations, so that no write goes to a generation that is being replaced. There is
+    /// only one applier, so it is contended only during an installation.
     changing: Mutex<()>,
     failed: AtomicBool,
     on_fatal: FatalHook,
     writes: AtomicU64,
 }
 
-/// One database. Dropped when the last reader has finished.
+/// One RocksDB database. It is dropped when its last reader has finished.
 struct Generation {
-    /// Before `removal`: fields are dropped in this order.
+    /// Must be declared before `removal`, because fields are dropped in order.
     db: DB,
     pointer: Pointer,
-    /// Of this database's rows.
+    /// The cache of this database's rows.
     read_cache: ReadCache,
     gaps: Gaps,
-    /// What was applied up to here is in tables. Held for an assignment.
+    /// The last log id whose changes are known to be flushed to tables. Locked only for an assignment.
     durable: Mutex<Option<LogId>>,
-    /// Held for as short as a few ranges are copied. Those of before a restart are not known.
+    /// The ranges deleted since the database was opened. Locked only to copy a few ranges.
     deleted: Mutex<DeletedRanges>,
     removal: Removal,
 }
@@ -86,7 +87,7 @@ struct Removal {
 impl Drop for Generation {
     fn drop(&mut self) {
         if self.removal.replaced.load(Ordering::Acquire) {
-            // What takes long of closing: RocksDB flushes what is in memory and ends its compactions.
+            // Run the slow part of closing off the runtime: RocksDB flushes its memtables and stops its compactions.
             aside(|| self.db.cancel_all_background_work(true));
         }
     }
@@ -97,14 +98,14 @@ impl Drop for Removal {
         if self.replaced.load(Ordering::Acquire)
             && let Err(error) = aside(|| small_file::remove_tree(&self.dir))
         {
-            tracing::warn!(dir = %self.dir.display(), %error, "failed to remove a replaced state, the next start will");
+            tracing::warn!(dir = %self.dir.display(), %error, "failed to remove an old state; will retry at startup");
         }
     }
 }
 
 impl RocksState {
-    /// Opens or makes the state below `dir`, and removes what an interrupted installation has left.
-    /// `on_fatal` is called at most once, when a write or a sync has failed.
+    /// Opens or creates the state in `dir`, and removes the remains of an interrupted installation. `on_fatal` is
+    /// called at most once, when a write or a sync fails.
     pub fn open(dir: &Path, options: StateOptions, on_fatal: FatalHook) -> Result<RocksState, OpenError> {
         let during = |what: &str| {
             let what = format!("{what} {}", dir.display());
@@ -126,7 +127,7 @@ impl RocksState {
         };
         let load = Load::new();
         let mut db_options = db_options(&options, &block_cache, &load, dir);
-        // Once the pointer names a generation, it exists; a missing one is damage, not a fresh start.
+        // A generation that the pointer names must exist. If it is missing, that is damage and not a fresh start.
         db_options.create_if_missing(found.is_none());
         let generation_dir = pointer.dir(dir);
         if found.is_some() {
@@ -170,7 +171,7 @@ impl RocksState {
     }
 
     fn current(&self) -> Arc<Generation> {
-        // Nothing but an assignment happens under the lock, so a poisoned one is whole.
+        // Only an assignment happens under this lock, so its value is valid even if it is poisoned.
         self.shared
             .current
             .read()
@@ -178,7 +179,7 @@ impl RocksState {
             .clone()
     }
 
-    /// A failed write or sync: nothing can be promised any more, so nothing succeeds from now on.
+    /// Handles a failed write or sync. Durability can no longer be guaranteed, so all later writes and syncs fail.
     fn fail(&self, what: &str, error: &rocksdb::Error) -> Fatal {
         let reason = format!("failed to {what} the state: {error}");
         if !self.shared.failed.swap(true, Ordering::AcqRel) {
@@ -190,7 +191,7 @@ impl RocksState {
 
     fn refuse_after_failure(&self) -> Result<(), Fatal> {
         match self.shared.failed.load(Ordering::Acquire) {
-            true => Err(Fatal::Io("the state has failed before".to_owned())),
+            true => Err(Fatal::Io("an earlier write or sync of the state failed".to_owned())),
             false => Ok(()),
         }
     }
@@ -231,7 +232,7 @@ impl StateStore for RocksState {
             let state = SnapshotView::new(&current.db, &current.gaps, None);
             changes = aside(|| small_ranges::replace(&state, changes))?;
         }
-        // Snapshots are numbered by what was written before them.
+        // A snapshot's number is the sequence number of the last write before it.
         let next = current.db.latest_sequence_number() + 1;
         current.read_cache.will_change(&changes, next);
         current.gaps.will_change(&changes, next);
@@ -259,22 +260,23 @@ impl StateStore for RocksState {
     fn checkpoint(&self, dir: &Path) -> Result<Applied, Fatal> {
         let failed = |error: &dyn std::fmt::Display| Fatal::Io(format!("checkpoint to {}: {error}", dir.display()));
         if dir.exists() {
-            return Err(failed(&"it exists already"));
+            return Err(failed(&"it already exists"));
         }
         let partial = small_file::with_suffix(dir, ".partial");
         small_file::remove_tree(&partial).map_err(|error| failed(&error))?;
-        // A checkpoint that fails half-way (a full disk) must not hold on to the files that it links.
+        // A checkpoint that fails halfway, for example on a full disk, must not keep its hard links.
         let _cleanup = RemoveOnDrop(&partial);
         let current = self.current();
         let checkpoint = Checkpoint::new(&current.db).map_err(|error| failed(&error))?;
-        // Flushes first (any other log size than 0 never does), so that it has at least what was written until now.
+        // This flushes first (because the crate passes a `log_size_for_flush` of 0), so the checkpoint contains at
+        // least all writes so far.
         checkpoint.create_checkpoint(&partial).map_err(|error| failed(&error))?;
-        // What was written since it was asked for may be in it as well: it knows itself.
+        // The checkpoint may also contain later writes, so read from it how far it is applied.
         let applied = read_copy(&partial).map_err(|error| failed(&error))?;
         small_file::sync_tree_except(&partial, is_table_in_use).map_err(|error| failed(&error))?;
         std::fs::rename(&partial, dir).map_err(|error| failed(&error))?;
         small_file::sync_dir(dir.parent().unwrap_or(Path::new("."))).map_err(|error| failed(&error))?;
-        // The tables that it has are those of the state.
+        // The checkpoint's tables are also the state's tables, so the state is durable up to the same point.
         current.raise_durable(applied.last);
         Ok(applied)
     }
@@ -283,7 +285,7 @@ impl StateStore for RocksState {
         self.refuse_after_failure()?;
         let failed = |error: &dyn std::fmt::Display| Fatal::Io(format!("install {}: {error}", dir.display()));
         let state_dir = &self.shared.state_dir;
-        // Checked before anything is touched: a directory that is no checkpoint stays where it is.
+        // Validate the checkpoint first, so that an invalid directory is left untouched.
         let applied = read_copy(dir).map_err(|error| failed(&error))?;
         small_file::sync_tree(dir).map_err(|error| failed(&error))?;
 
@@ -332,7 +334,7 @@ impl StateStore for RocksState {
 fn hash_of(snapshot: &Snapshot<'_>) -> Result<u128, Fatal> {
     let mut options = read_options();
     options.set_iterate_lower_bound(USER_KEYS_FROM);
-    // One pass over everything should not push out what is in use.
+    // A full scan should not evict the blocks that are in use.
     options.fill_cache(false);
     let mut rows = snapshot.raw_iterator_opt(options);
     let mut hash = StateHash::new();
@@ -345,8 +347,8 @@ fn hash_of(snapshot: &Snapshot<'_>) -> Result<u128, Fatal> {
     Ok(hash.finish())
 }
 
-/// A link to a table of the state, which RocksDB has synced before it took it into use. A large state has many of
-/// them, and syncing all of them again would make the log's fsyncs wait.
+/// Returns whether `file` is a hard link to one of the state's tables. RocksDB synced those before it started using
+/// them. A large state has many, and syncing them all again would delay the log's fsyncs.
 fn is_table_in_use(file: &DirEntry) -> io::Result<bool> {
     let is_table = Path::new(&file.file_name())
         .extension()
@@ -354,7 +356,7 @@ fn is_table_in_use(file: &DirEntry) -> io::Result<bool> {
     Ok(is_table && file.metadata()?.nlink() > 1)
 }
 
-/// Removes a directory that has not been renamed meanwhile.
+/// Removes a directory when dropped, unless it was renamed in the meantime.
 struct RemoveOnDrop<'a>(&'a Path);
 
 impl Drop for RemoveOnDrop<'_> {
@@ -366,7 +368,7 @@ impl Drop for RemoveOnDrop<'_> {
 }
 
 impl Generation {
-    /// One that was just opened: all that it has is in tables.
+    /// Wraps a database that was just opened, so all of its data is in tables.
     fn new(db: DB, pointer: Pointer, durable: Option<LogId>, dir: PathBuf) -> Self {
         Self {
             db,
@@ -401,22 +403,23 @@ impl Generation {
         deleted.extend(ranges);
     }
 
-    /// Compacts the deleted ranges that take space. Files that lie wholly inside a range could be
-    /// unlinked instead (`delete_file_in_range`), but that would take the rows from snapshots that
-    /// still read them: a hash, or a page of history, would silently lack them.
+    /// Compacts the deleted ranges that use significant disk space. Files that are entirely inside a range could be
+    /// unlinked instead (`delete_file_in_range`), but that would also remove the rows from open snapshots. A hash or a
+    /// page of history would then silently lack them.
     fn reclaim(&self) {
         let ranges = self.deleted.lock().unwrap_or_else(PoisonError::into_inner).take();
         let mut options = CompactOptions::default();
-        // Otherwise no flush could be followed by a compaction meanwhile, and writes would be stalled.
+        // An exclusive compaction would block the compactions that follow flushes, which would stall writes.
         options.set_exclusive_manual_compaction(false);
-        // What lies there has met what was deleted. With a filter RocksDB would write it anew all the same.
+        // The deletions are already applied to the bottom level. RocksDB would rewrite it anyway, because a compaction
+        // filter is set.
         options.set_bottommost_level_compaction(BottommostLevelCompaction::Skip);
         for (from, to) in ranges {
-            // All that lies there is deleted, so this is what can be won.
+            // The whole range is deleted, so its size is the space that can be freed.
             let bytes = self.db.get_approximate_sizes(&[Range::new(&from, &to)])[0];
             if bytes >= WORTHWHILE_BYTES {
-                // It flushes what is in memory of the range, waits with that while writes would have to
-                // wait for it, and works down level by level until deletion and rows have met.
+                // This flushes the range from the memtables, first waiting until the flush would not stall writes. It
+                // then compacts level by level until the tombstone reaches the rows.
                 self.db.compact_range_opt(Some(&from), Some(&to), &options);
                 tracing::debug!(bytes, "compacted a deleted range of the state");
             }
@@ -424,7 +427,7 @@ impl Generation {
     }
 }
 
-/// A new state says that nothing was applied, so that one which says nothing is damaged.
+/// Initializes a new state with an empty `Applied`, so that a state without one can be recognized as damaged.
 fn begin(db: &DB) -> Result<(), rocksdb::Error> {
     if db.get(applied::KEY)?.is_none() {
         stall::write(db, || batch_of(&[], &Applied::default()))?;
@@ -440,9 +443,10 @@ fn deleted_ranges(changes: &[Change]) -> Vec<KeyRange> {
     changes.iter().filter_map(range).collect()
 }
 
-/// One write.
+/// Builds one atomic batch from the changes and `applied`.
 fn batch_of(changes: &[Change], applied: &Applied) -> WriteBatch {
-    // Of one change, beside its key and value: a tag and two lengths. A batch that grows is copied several times.
+    // The bytes that a change needs besides its key and value: a tag and two lengths. The batch is sized in advance,
+    // because growing would copy it several times.
     const OVERHEAD_BYTES: usize = 16;
     let bytes_of = |change: &Change| match change {
         Change::Put { key, value } => key.len() + value.len() + OVERHEAD_BYTES,
@@ -455,7 +459,7 @@ fn batch_of(changes: &[Change], applied: &Applied) -> WriteBatch {
         match change {
             Change::Put { key, value } => batch.put(key, value),
             Change::Delete { key } => batch.delete(key),
-            // RocksDB refuses a range that ends before it begins; for us it is empty.
+            // RocksDB rejects a range that ends before it begins. Treat it as empty.
             Change::DeleteRange { from, to } if from < to => batch.delete_range(from, to),
             Change::DeleteRange { .. } => {}
         }
@@ -464,7 +468,8 @@ fn batch_of(changes: &[Change], applied: &Applied) -> WriteBatch {
     batch
 }
 
-/// What a checkpoint says that it contains. It has tables only, and stays as it is.
+/// Returns how far the checkpoint in `dir` is applied. A checkpoint keeps all its data in tables, so it is opened
+/// read-only and not modified.
 fn read_copy(dir: &Path) -> Result<Applied, Fatal> {
     let db = DB::open_for_read_only(&copy_options(), dir, false).map_err(|error| fatal(&error))?;
     read_applied(&db)
@@ -474,7 +479,7 @@ pub(super) fn read_applied(db: &DB) -> Result<Applied, Fatal> {
     match db.get(applied::KEY).map_err(|error| fatal(&error))? {
         Some(value) => applied::decode(&value),
         None => Err(Fatal::Corrupt(
-            "the state does not say what was applied to it".to_owned(),
+            "the state has no record of its last applied entry".to_owned(),
         )),
     }
 }

@@ -1,7 +1,7 @@
-//! How RocksDB is set for the state: what is kept in memory, how tables lie on disk, and when they are compacted.
+//! RocksDB's options for the state: memory use, table layout and compaction.
 //!
-//! Tables from the second level on, which hold nearly all of the data, are compressed with zstd; the
-//! younger ones are rewritten too often for that.
+//! Tables from level 2 on hold nearly all of the data and are compressed with zstd. Levels 0 and 1 are rewritten too
+//! often for that.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,7 +13,8 @@ use super::StateOptions;
 use super::pace::{self, Load, Pace};
 use crate::small_file;
 
-/// A memtable with so many range tombstones is flushed early, because each further one makes the next read sort them all.
+/// A memtable with this many range tombstones is flushed early, because each new one makes the next read sort all of
+/// them.
 pub(super) const RANGES_IN_MEMORY_MAX: usize = 500;
 
 pub(super) fn read_options() -> ReadOptions {
@@ -22,23 +23,23 @@ pub(super) fn read_options() -> ReadOptions {
     options
 }
 
-/// Of a database somewhere below `state_dir`.
+/// Returns the options for a database below `state_dir`.
 pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc<Load>, state_dir: &Path) -> Options {
     let mut tables = BlockBasedOptions::default();
     tables.set_block_cache(block_cache);
-    // Indexes and filters count towards the cache; those of the youngest level stay in it.
+    // Indexes and filters count towards the cache. Those of level 0 are pinned in it.
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // 10 bits a key: one in a hundred lookups of a missing key reads a block in vain. Most lookups of
-    // apply (is this name taken, was this key used) are for missing keys.
+    // With 10 bits per key, 1% of the lookups of a missing key read a block unnecessarily. Most lookups during apply
+    // (is this name taken, was this key used) are for missing keys.
     tables.set_bloom_filter(10.0, false);
-    // In pieces: the cache is divided into shards of less than a MiB, and the filter or index of a table of a
-    // few hundred thousand keys is larger. Whole, it would be read from its file for each lookup.
+    // Partition indexes and filters. The cache's shards are smaller than 1 MiB, and the filter or index of a table with
+    // a few hundred thousand keys is larger. Unpartitioned, it would be read from its file for each lookup.
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     tables.set_partition_filters(true);
     tables.set_metadata_block_size(16 << 10);
     tables.set_pin_top_level_index_and_filter(true);
-    // A page of history lies in one or two blocks, and zstd has something to work with.
+    // At this size a page of history fits into one or two blocks, and zstd has enough data to compress well.
     tables.set_block_size(16 << 10);
 
     // The crate has no setter for this option.
@@ -48,10 +49,10 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.create_if_missing(true);
     db.set_block_based_table_factory(&tables);
     db.set_write_buffer_size(options.write_buffer_bytes);
-    // Copying each table into fresh pages of the page cache took more of the processor than making it. Most of a table is not
-    // asked for again while it lasts; what is comes into the page cache when it is read.
+    // Copying each table into the page cache costs more CPU time than building it. Most of a table is never read during
+    // its lifetime, and the rest enters the page cache when it is read.
     db.set_use_direct_io_for_flush_and_compaction(small_file::takes_direct_io(state_dir));
-    // One that is filled, one that is flushed, two for a disk that is behind.
+    // One memtable being filled, one being flushed, and two for a slow disk.
     db.set_max_write_buffer_number(4);
     db.set_max_background_jobs(options.background_jobs);
     let files = |number: u64| i32::try_from(number).expect("a small number");
@@ -60,22 +61,24 @@ pub(super) fn db_options(options: &StateOptions, block_cache: &Cache, load: &Arc
     db.set_level_zero_stop_writes_trigger(files(pace::STOP_AT));
     db.set_compaction_filter_factory(Pace(load.clone()));
     db.set_max_open_files(open_tables_max());
-    // Deleted ranges count as size where compactions are chosen, so that the deletion of some hundred
-    // MiB gives its space back soon. Less could stay for ever in a store that is hardly written: so all
-    // that is a day old and not yet on the last level moves down, and takes the deleted along.
+    // RocksDB counts the size of deleted ranges when it chooses compactions, so deleting a few hundred MiB frees the
+    // space soon. Smaller deletions could keep their space forever in a store with few writes. So tables that are a day
+    // old and not on the last level are compacted downwards, which drops the deleted rows.
     db.set_ttl(24 * 3600);
-    // As a filter may drop what is old, RocksDB would show it all rows once a month: ours drops none.
+    // When a filter is set, RocksDB passes all rows through it once a month, in case it drops old ones. Our filter
+    // drops none.
     db.set_periodic_compaction_seconds(0);
     db
 }
 
-/// Under a low limit of open files the tables take a quarter of it, so that the log and the peers have enough.
+/// Returns how many tables may be open: at most a quarter of the process's limit of open files, so that enough remain
+/// for the log and the peers.
 fn open_tables_max() -> i32 {
     let limit = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
     i32::try_from(limit / 4).unwrap_or(i32::MAX).min(512)
 }
 
-/// For a copy that is opened once, to see what it contains.
+/// Returns the options for a copy that is opened once to inspect its contents.
 pub(super) fn copy_options() -> Options {
     let mut db = base_options();
     db.create_if_missing(false);
@@ -83,11 +86,13 @@ pub(super) fn copy_options() -> Options {
     db
 }
 
-/// RocksDB's default. The first holds 256 MiB, each other one ten times as much: far more than a node's disk.
+/// The number of levels (RocksDB's default). Level 1 holds 256 MiB and each further level ten times as much, far more
+/// in total than a node's disk.
 const LEVELS: i32 = 7;
 
-/// The youngest levels are written several times before their rows move on, and compressing takes most of
-/// a compaction. They hold some 500 MiB, and more while compactions are behind; the rest is written once or twice.
+/// Leaves levels 0 and 1 uncompressed. Their rows are rewritten several times, and compression takes most of a
+/// compaction's time. These levels hold about 500 MiB, or more while compactions are behind. The other levels are
+/// written once or twice.
 fn compression_of_levels() -> [DBCompressionType; LEVELS as usize] {
     const YOUNG: usize = 2;
     std::array::from_fn(|level| match level < YOUNG {
@@ -96,19 +101,20 @@ fn compression_of_levels() -> [DBCompressionType; LEVELS as usize] {
     })
 }
 
-/// What concerns how data lies on disk is the same for all.
+/// Returns the options that determine the on-disk layout, which all databases of the state share.
 fn base_options() -> Options {
     let mut db = Options::default();
     db.set_paranoid_checks(true);
     db.set_num_levels(LEVELS);
-    // Each level has its own place and size from the beginning. RocksDB's other way begins with the last level alone, so that
-    // until it has grown to `max_bytes_for_level_base` each compaction would write all of it anew, compressed; of
-    // texts that compress well that is a gigabyte again and again.
+    // Use fixed level sizes. With dynamic sizes, RocksDB starts with only the last level, and each compaction would
+    // rewrite and compress all of it until it reaches `max_bytes_for_level_base`. For text that compresses well, that
+    // means rewriting up to a gigabyte again and again.
     db.set_level_compaction_dynamic_level_bytes(false);
     db.set_compression_per_level(&compression_of_levels());
-    // Level 1 of zstd: its default, 3, takes a good deal longer for a few bytes less. The other numbers are RocksDB's defaults.
+    // Use zstd level 1. The default, 3, is much slower and saves few bytes. The other numbers are RocksDB's defaults.
     db.set_compression_options(-14, 1, 0, 0);
-    // Where tables go through the page cache: written back steadily, so that the log's syncs do not queue behind a large flush.
+    // If tables are written through the page cache, write them back steadily, so that the log's syncs do not wait for a
+    // large flush.
     db.set_bytes_per_sync(1 << 20);
     db.set_log_level(LogLevel::Warn);
     db.set_keep_log_file_num(2);

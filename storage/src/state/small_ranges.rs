@@ -5,19 +5,20 @@
 
 use quorate_state_machine::{Change, Fatal, View};
 
-/// A range with more rows stays a range.
+/// A range with more rows is deleted with a range tombstone.
 const ROWS_MAX: usize = 128;
-/// Of all ranges of one write. Further ranges stay ranges, unless they are empty.
+/// The limit for the rows of all ranges in one write. Further ranges use range tombstones, unless they are empty.
 const ROWS_OF_A_WRITE_MAX: usize = 8192;
 
-/// Changes that have the same effect on `state`, with fewer ranges.
+/// Replaces small range deletions with deletions of single rows. The result has the same effect on `state`.
 pub(super) fn replace(state: &dyn View, changes: Vec<Change>) -> Result<Vec<Change>, Fatal> {
     let mut replaced = Vec::with_capacity(changes.len());
     let (mut rows_left, mut has_put) = (ROWS_OF_A_WRITE_MAX, false);
     for change in changes {
         has_put |= matches!(change, Change::Put { .. });
         match change {
-            // `state` lacks the rows that this write has put. Apply writes its ranges first.
+            // A range after a put stays a range, because `state` lacks the rows that this write puts. Apply writes its
+            // ranges first.
             Change::DeleteRange { from, to } if !has_put => {
                 let (rows_max, mut keys) = (ROWS_MAX.min(rows_left), Vec::new());
                 state.visit(&from, &to, false, rows_max + 1, &mut |key, _| {
@@ -28,7 +29,7 @@ pub(super) fn replace(state: &dyn View, changes: Vec<Change>) -> Result<Vec<Chan
                     rows_left -= keys.len();
                     replaced.extend(keys.into_iter().map(|key| Change::Delete { key }));
                 } else {
-                    // From its first row, so that the trims of a queue do not overlap each other.
+                    // Start at the first existing row, so that successive trims of a queue do not overlap.
                     let from = keys.swap_remove(0);
                     replaced.push(Change::DeleteRange { from, to });
                 }

@@ -1,7 +1,7 @@
-//! What apply and query see of the state on a disk.
+//! The view of the on-disk state that apply and query use.
 //!
-//! What lies in memory is read at once, and what must be read from a file is read aside: a node has a thread or two for all
-//! that it does, and a disk may take its time. Scans jump over the [gaps](super::gaps) that deleted rows have left.
+//! Data in memory is read directly. Reads from a file run as blocking work (`aside`), because a node has only one or
+//! two runtime threads and a disk may be slow. Scans skip the [gaps](super::gaps) that deleted rows leave.
 
 use quorate_state_machine::view::{Visitor, successor};
 use quorate_state_machine::{Fatal, View};
@@ -15,12 +15,13 @@ use super::rocks::fatal;
 use super::rocks_options::read_options;
 use crate::aside::aside;
 
-/// A scan that jumps over more gaps between two rows has them joined.
+/// If a scan skips more gaps than this between two rows, it reports the whole range so that they are merged.
 const JUMPS_MAX: u32 = 2;
 
 pub(super) struct SnapshotView<'a> {
     db: &'a DB,
-    /// Of `snapshot`, for all lookups in memory. Before it: fields are dropped in this order.
+    /// The options for in-memory lookups in `snapshot`. Must be declared before it, because fields are dropped in
+    /// order.
     options: ReadOptions,
     snapshot: Snapshot<'a>,
     /// The sequence number of `snapshot`.
@@ -29,7 +30,7 @@ pub(super) struct SnapshotView<'a> {
     cache: Option<ReadCacheAt<'a>>,
 }
 
-/// A scan under way.
+/// A scan in progress.
 struct Scan<'a, 'v> {
     reverse: bool,
     /// How many rows are still wanted.
@@ -37,13 +38,13 @@ struct Scan<'a, 'v> {
     visit: &'a mut Visitor<'v>,
     /// The bound that excludes the rows visited so far: a lower one, or in reverse an upper one.
     edge: Vec<u8>,
-    /// What it has passed since `edge`.
+    /// The tombstones passed since `edge`.
     tombstones: u64,
     jumps: u32,
 }
 
 impl Scan<'_, '_> {
-    /// Whether the range that it has passed since `edge` is worth remembering.
+    /// Returns whether the range passed since `edge` is worth recording as a gap.
     fn has_passed_much(&self) -> bool {
         self.tombstones >= TOMBSTONES_MIN || self.jumps > JUMPS_MAX
     }
@@ -51,7 +52,7 @@ impl Scan<'_, '_> {
 
 enum Walked {
     ToTheEnd,
-    /// What comes next is on the disk only.
+    /// The next rows are not in memory and must be read from disk.
     ToTheDisk,
 }
 
@@ -79,7 +80,7 @@ impl<'a> SnapshotView<'a> {
         }
     }
 
-    /// Visits the rows between these keys.
+    /// Visits the rows between `from` and `to`.
     fn walk(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8]) -> Result<(), Fatal> {
         if let Walked::ToTheDisk = self.walk_tier(scan, from, to, ReadTier::BlockCache)? {
             aside(|| self.walk_tier(scan, from, to, ReadTier::All))?;
@@ -87,7 +88,7 @@ impl<'a> SnapshotView<'a> {
         Ok(())
     }
 
-    /// Visits those that it has not visited yet, as far as they lie in this tier.
+    /// Visits the remaining rows of the scan, as far as they can be read from `tier`.
     fn walk_tier(&self, scan: &mut Scan<'_, '_>, from: &[u8], to: &[u8], tier: ReadTier) -> Result<Walked, Fatal> {
         let (from, to) = match scan.reverse {
             false => (from.max(scan.edge.as_slice()), to),
@@ -100,7 +101,7 @@ impl<'a> SnapshotView<'a> {
         options.set_iterate_lower_bound(from);
         options.set_iterate_upper_bound(to);
         let mut rows = self.db.raw_iterator_opt(options);
-        // RocksDB counts for each thread.
+        // RocksDB's counters are per thread.
         let counters = PerfContext::default();
         let tombstones = || counters.metric(PerfMetric::InternalDeleteSkippedCount);
         let mut before = tombstones();
@@ -114,7 +115,7 @@ impl<'a> SnapshotView<'a> {
             self.arrive(scan, key);
             (scan.visit)(key, value)?;
             scan.limit -= 1;
-            // The row behind the last one may lie in another block.
+            // Stop before advancing, because the next row may need another block to be read.
             if scan.limit == 0 {
                 return Ok(Walked::ToTheEnd);
             }
@@ -131,7 +132,7 @@ impl<'a> SnapshotView<'a> {
         }
     }
 
-    /// Moves the scan's edge behind this key. There is no row between the two.
+    /// Advances the scan's edge past `key`, and records the empty range before it as a gap if that is worthwhile.
     fn arrive(&self, scan: &mut Scan<'_, '_>, key: &[u8]) {
         if scan.has_passed_much() {
             let (from, to) = match scan.reverse {
@@ -156,7 +157,7 @@ fn options_at(snapshot: &Snapshot<'_>, tier: ReadTier) -> ReadOptions {
     options
 }
 
-/// Whether it was asked for what lies in memory, and there is more on the disk.
+/// Returns whether a memory-only read failed because the data is on disk.
 fn is_on_disk_only(error: &rocksdb::Error) -> bool {
     error.kind() == rocksdb::ErrorKind::Incomplete
 }
@@ -196,7 +197,7 @@ impl View for SnapshotView<'_> {
             tombstones: 0,
             jumps: 0,
         };
-        // What is left to scan.
+        // The range that remains to be scanned.
         let (mut low, mut high) = (from.to_vec(), to.to_vec());
         while low < high && scan.limit > 0 {
             let Some((start, end)) = self.gaps.nearest(&low, &high, reverse, self.moment) else {
@@ -213,7 +214,8 @@ impl View for SnapshotView<'_> {
             scan.jumps += 1;
         }
         if scan.limit > 0 && scan.has_passed_much() {
-            // The gap includes `from`. A reverse iterator over that one key would step through deleted ranges below it.
+            // Include `from` in the gap. Otherwise a reverse iterator over that one key would step through the deleted
+            // ranges below it.
             let (from, to) = if reverse {
                 (from, &*scan.edge)
             } else {

@@ -1,13 +1,14 @@
-//! A write that RocksDB lets wait, because flushes or compactions are behind, by itself on its thread.
+//! Handles writes that RocksDB stalls because flushes or compactions are behind.
 //!
-//! It is made on a thread of the runtime, which has others to serve meanwhile. Doing every write aside would cost each of them
-//! two wake-ups, so it is done only for those that have to wait.
+//! Writes run on a runtime thread that also serves other tasks. Running every write as blocking work (`aside`) would
+//! cost two thread wake-ups each, so this is only done for writes that stall.
 
 use rocksdb::{DB, Error, ErrorKind, WriteBatch, WriteOptions};
 
 use crate::aside::aside;
 
-/// Writes, and waits if RocksDB wants it. `batch` is asked for a second time then: the first one changed nothing.
+/// Writes a batch, and waits if RocksDB stalls it. In that case the first attempt changes nothing, and `batch` is
+/// called a second time.
 pub(super) fn write(db: &DB, batch: impl Fn() -> WriteBatch) -> Result<(), Error> {
     match db.write_opt(batch(), &options(true)) {
         Err(error) if error.kind() == ErrorKind::Incomplete => aside(|| db.write_opt(batch(), &options(false))),
@@ -17,7 +18,7 @@ pub(super) fn write(db: &DB, batch: impl Fn() -> WriteBatch) -> Result<(), Error
 
 fn options(at_once: bool) -> WriteOptions {
     let mut options = WriteOptions::default();
-    // The Raft log has it.
+    // The Raft log provides the durability.
     options.disable_wal(true);
     options.set_no_slowdown(at_once);
     options
@@ -36,7 +37,7 @@ mod tests {
 
     const WAIT_MAX: Duration = Duration::from_secs(20);
 
-    /// The compaction that would let the write go on waits for another task of a runtime with one worker.
+    /// The write waits for a compaction, which waits for another task on a runtime with one worker.
     #[test]
     fn others_go_on_while_a_write_waits() {
         let dir = tempfile::tempdir().unwrap();
@@ -48,7 +49,7 @@ mod tests {
         db_options.set_level_zero_slowdown_writes_trigger(2);
         db_options.set_level_zero_stop_writes_trigger(2);
         db_options.set_compaction_filter("waits", move |_, _, _| {
-            // When the sender is gone it goes on, and after a while in any case, so that a failure is one and not a hang.
+            // Continue when the sender is dropped, or after a time-out so that a failing test does not hang.
             let _ = wait.lock().unwrap().recv_timeout(WAIT_MAX);
             Decision::Keep
         });
@@ -56,7 +57,7 @@ mod tests {
         let row = |value: &'static str| {
             move || {
                 let mut batch = WriteBatch::default();
-                // Tables that overlap: others would be moved as they are, and shown to no filter.
+                // Make the tables overlap. Otherwise RocksDB would move them unchanged and never call the filter.
                 batch.put("a", value);
                 batch.put("z", value);
                 batch

@@ -1,5 +1,5 @@
-//! What every state store does, tried on both: scenarios, and random sequences that must leave the
-//! two alike. Then what only a disk can do.
+//! Tests that run against both state stores: fixed scenarios, and random sequences after which the two must be equal.
+//! Tests of the on-disk store alone follow.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -51,7 +51,7 @@ fn get(state: &impl StateStore, key: &str) -> Option<String> {
         .map(|value| String::from_utf8(value).unwrap())
 }
 
-/// The keys that a scan gives, as one text.
+/// Returns the keys of a scan, joined by spaces.
 fn scan(state: &impl StateStore, from: &str, to: &str, reverse: bool, limit: usize) -> String {
     let pairs = state.read(|view| view.scan(from.as_bytes(), to.as_bytes(), reverse, limit).unwrap());
     pairs
@@ -71,7 +71,7 @@ fn open(dir: &Path) -> Result<RocksState, OpenError> {
     RocksState::open(&dir.join("state"), StateOptions::default(), no_failure())
 }
 
-// Scenarios for both. `tmp` is a place for checkpoints.
+// Scenarios for both stores. `tmp` is a directory for checkpoints.
 
 fn a_new_state_is_empty(state: impl StateStore, _tmp: &Path) {
     assert_eq!(
@@ -147,10 +147,10 @@ fn values_are_shown_where_they_lie(state: impl StateStore, _tmp: &Path) {
     let shown = Some(b"b".to_vec());
     assert_eq!(look("b", false), (Ok(true), shown.clone()));
     assert_eq!(look("bb", false), (Ok(false), None));
-    assert_eq!(look("\0\0\0\0a", false), (Ok(false), None), "the store's own");
+    assert_eq!(look("\0\0\0\0a", false), (Ok(false), None), "a reserved key");
     assert_eq!(look("b", true), (Err(damaged().to_string()), shown));
 
-    // An error ends the visit, and nothing more is shown.
+    // An error from the visitor stops the scan.
     for (reverse, expected) in [(false, "a b"), (true, "e d")] {
         let mut shown = Vec::new();
         let visited = state.read(|view| {
@@ -202,10 +202,10 @@ fn the_hash_speaks_of_keys_and_values_only(state: impl StateStore, _tmp: &Path) 
     state
         .write(vec![delete("a"), put("ab", "z"), put("ab", "c")], &applied(4))
         .unwrap();
-    assert_eq!(state.state_hash().unwrap(), one, "the way there is not part of it");
+    assert_eq!(state.state_hash().unwrap(), one, "the history is not part of it");
 }
 
-/// The hash is asked for between two entries and computed beside the applier.
+/// The hash is requested between two entries and computed while apply continues.
 fn a_later_hash_is_of_the_moment_when_it_was_asked_for(state: impl StateStore, tmp: &Path) {
     state.write(vec![put("a", "1"), put("b", "1")], &applied(1)).unwrap();
     let hash = state.state_hash().unwrap();
@@ -226,7 +226,7 @@ fn a_later_hash_is_of_the_moment_when_it_was_asked_for(state: impl StateStore, t
     assert_ne!(state.state_hash().unwrap(), hash);
 }
 
-/// Also when whoever would set it panics: others wait for it.
+/// Sets a flag when dropped, even during a panic, because other threads wait for it.
 struct SetOnDrop<'a>(&'a AtomicBool);
 
 impl Drop for SetOnDrop<'_> {
@@ -255,8 +255,8 @@ fn a_read_sees_one_moment(state: impl StateStore, _tmp: &Path) {
     assert_eq!(get(&state, "a").as_deref(), Some("299"));
 }
 
-/// Rows are found by their key and by their place, and by many at a time, while they change: each way finds the same, and
-/// nothing older than what was written before.
+/// Several threads read rows by key and by scan while the rows change. Both methods must return the same rows, and
+/// never older ones than the last completed write.
 fn a_row_is_the_same_however_it_is_read(state: impl StateStore, _tmp: &Path) {
     const ROWS: u64 = 7;
     const WRITES: u64 = 2000;
@@ -326,7 +326,7 @@ fn a_checkpoint_can_be_installed(state: impl StateStore, tmp: &Path) {
     state.write(vec![put("a", "2"), delete("b")], &applied(6)).unwrap();
     assert_eq!(state.installed(), None);
     assert_eq!(state.install(&dir).unwrap(), applied(5));
-    assert!(!dir.exists(), "it is used up");
+    assert!(!dir.exists(), "the directory is consumed");
     assert_eq!(
         (get(&state, "a").as_deref(), get(&state, "b").as_deref()),
         (Some("1"), Some("1"))
@@ -354,7 +354,7 @@ fn what_is_no_checkpoint_changes_nothing(state: impl StateStore, tmp: &Path) {
     assert_eq!(get(&state, "a").as_deref(), Some("2"));
 }
 
-/// What the checkpoint says it contains must be what it contains, or entries are applied twice.
+/// The `Applied` that a checkpoint reports must match its rows, or entries would be applied twice.
 fn a_checkpoint_under_writes_is_one_moment(state: impl StateStore, tmp: &Path) {
     let done = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -446,14 +446,14 @@ on_both!(
     a_read_that_has_begun_finishes_on_the_old_state,
 );
 
-// The twins, held against each other.
+// Comparison of the on-disk state with the memory state.
 
 #[derive(Debug, Clone)]
 enum Step {
     Write(Vec<Change>),
     Sync,
     Checkpoint,
-    /// The last checkpoint, if there is one.
+    /// Installs the last checkpoint, if there is one.
     Install,
     Scan {
         from: Vec<u8>,
@@ -464,7 +464,7 @@ enum Step {
     Reopen,
 }
 
-/// Few keys, so that changes meet.
+/// Generates keys from a small set, so that changes overlap.
 fn key() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(1..5u8, 1..4)
 }
@@ -496,7 +496,7 @@ struct Twins {
     memory: MemoryState,
     writes: u64,
     checkpoint: bool,
-    /// Keys of all rows that there have been.
+    /// The keys of all rows that have ever existed.
     keys: BTreeSet<Vec<u8>>,
 }
 
@@ -553,7 +553,7 @@ impl Twins {
             Step::Reopen => {
                 drop(self.rocks.take());
                 self.rocks = Some(open(self.dir.path()).unwrap());
-                // A clean end loses nothing.
+                // A clean shutdown loses nothing.
                 self.memory.sync().unwrap();
                 self.memory = self.memory.crash();
             }
@@ -564,7 +564,7 @@ impl Twins {
         assert_eq!(rocks.state_hash().unwrap(), self.memory.state_hash().unwrap());
         let rows_now = rows(rocks);
         assert_eq!(rows_now, rows(&self.memory));
-        // What was looked up after each step before may be remembered.
+        // Lookups from earlier steps may be cached, so check that none is stale.
         self.keys.extend(rows_now.into_iter().map(|(key, _)| key));
         for key in &self.keys {
             let get = |view: &dyn View| view.get(key).unwrap();
@@ -602,7 +602,7 @@ fn a_crash_of_the_memory_state_forgets_what_was_not_synced() {
     );
 }
 
-// The disk.
+// Tests of the on-disk store.
 
 fn generations(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir.join("state")).unwrap();
@@ -624,7 +624,7 @@ fn an_installed_state_survives_a_restart_and_replaces_the_old_one() {
     assert_eq!(
         generations(dir.path()),
         ["gen-2"],
-        "the old one goes with its last reader"
+        "the old generation is removed after its last reader"
     );
     drop(state);
     let state = open(dir.path()).unwrap();
@@ -632,7 +632,7 @@ fn an_installed_state_survives_a_restart_and_replaces_the_old_one() {
     assert_eq!(get(&state, "a").as_deref(), Some("1"));
 }
 
-/// A crash during an installation leaves the old state and a directory that nobody names.
+/// A crash during an installation leaves the old state and a directory that the pointer does not name.
 #[test]
 fn leftovers_of_an_installation_are_removed() {
     let dir = tempfile::tempdir().unwrap();
@@ -749,7 +749,7 @@ fn the_state_counts_itself() {
     );
 }
 
-/// What is still to be hashed keeps its database; nothing does afterwards.
+/// A pending hash keeps its database open until it is computed or dropped.
 #[test]
 fn a_replaced_state_stays_until_its_hash_is_taken_or_given_up() {
     for take in [true, false] {
@@ -774,7 +774,7 @@ fn a_replaced_state_stays_until_its_hash_is_taken_or_given_up() {
     }
 }
 
-/// Rows of 1000 bytes that do not compress, 2000 in each of ten rooms: 2 MB a room.
+/// Writes 2000 incompressible rows of 1000 bytes to each of ten rooms (2 MB per room).
 fn fill_rooms(state: &RocksState) {
     for room in 0..10u64 {
         let row = |n: u64| Change::Put {
@@ -790,7 +790,7 @@ fn fill_rooms(state: &RocksState) {
     }
 }
 
-/// RocksDB removes files in the background.
+/// Waits until the state takes at most `bytes` on disk. RocksDB deletes files in the background.
 fn wait_for_bytes_below(state: &RocksState, bytes: u64) {
     let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
     while state.stats().disk_bytes > bytes {
@@ -819,7 +819,7 @@ fn blocks_in_memory_have_the_bound_that_was_set() {
         assert_eq!(rows.len(), 20_000);
         state.stats().block_cache_bytes
     };
-    // Tables that are open hold some blocks beyond it.
+    // Open tables hold some blocks beyond the limit.
     let (small, large) = (kept_of(1 << 20), kept_of(16 << 20));
     assert!(small < 2 << 20, "{small}");
     assert!((4 << 20..18 << 20).contains(&large), "{large}");
@@ -843,7 +843,7 @@ fn the_space_of_deleted_rooms_comes_back() {
         delete_range("room9", "roomx"),
     ];
     state.write(rooms.to_vec(), &applied(20_001)).unwrap();
-    // A reader of before the deletion loses nothing, and takes the space with it when it ends.
+    // A snapshot from before the deletion keeps its rows, and their space is freed when it is dropped.
     let before = state.hash_later();
     state.reclaim().unwrap();
     drop(before);

@@ -1,5 +1,5 @@
-//! A process that writes is killed again and again. Whatever it was doing, the next start must find
-//! all that was promised, and must not take the remains of a crash for damage.
+//! Repeatedly kills a process that is writing. Each restart must find all acknowledged data, and must not mistake the
+//! remains of a crash for damage.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -15,12 +15,12 @@ use crate::log::{DiskLog, LogId, LogOptions, LogStore, Record, Vote};
 use crate::node_dir::NodeDir;
 use crate::state::{Applied, RocksState, StateOptions, StateStore};
 
-/// Tells the child where to write; without it the child does nothing.
+/// The environment variable with the child's data directory. Without it, the child does nothing.
 const CHILD_DIR: &str = "QUORATE_TEST_CRASH_DIR";
 const ROUNDS: u32 = 12;
-/// The state is this many rows, which are overwritten in turn.
+/// The number of rows in the state. They are overwritten in rotation.
 const ROWS: u64 = 40;
-/// Entries that the log keeps.
+/// The number of entries that the log keeps after a purge.
 const KEPT: u64 = 60;
 
 fn id(index: u64) -> LogId {
@@ -31,7 +31,7 @@ fn id(index: u64) -> LogId {
     }
 }
 
-/// Buffers of 64 KiB, so that files are begun, completed and removed all the time.
+/// Opens the stores with buffers of 64 KiB, so that files are constantly created, completed and deleted.
 fn open(dir: &NodeDir) -> (DiskLog, RocksState) {
     let log = LogOptions {
         write_buffer_bytes: 64 << 10,
@@ -51,14 +51,14 @@ fn row(index: u64) -> (Vec<u8>, Vec<u8>) {
     (format!("row {:02}", index % ROWS).into_bytes(), value)
 }
 
-/// What the state holds after an entry; they count from 1.
+/// Returns the rows of the state after entry `index`. Entries count from 1.
 fn rows_after(index: u64) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut rows: Vec<_> = (index.saturating_sub(ROWS) + 1..=index).map(row).collect();
     rows.sort();
     rows
 }
 
-/// Checks what a killed process has left; gives the last entry.
+/// Checks the stores that a killed process left, and returns the log's last index.
 fn check(dir: &NodeDir, log: &DiskLog, state: &RocksState) -> u64 {
     let applied = state.applied().unwrap().last;
     check_agreement(dir, &log.state(), applied, state.installed()).unwrap();
@@ -73,7 +73,7 @@ fn check(dir: &NodeDir, log: &DiskLog, state: &RocksState) -> u64 {
     last
 }
 
-/// Not a test: what the test below starts. It tells each entry that was promised, and never ends.
+/// The child process of the test below, not a test itself. It prints each acknowledged index and never exits.
 #[test]
 fn the_child() {
     let Some(dir) = std::env::var_os(CHILD_DIR) else { return };
@@ -146,14 +146,14 @@ fn a_killed_process_leaves_all_that_it_had_promised() {
         let first = lines.find_map(number).expect("the child has failed at its start");
         assert!(first > promised, "{first} after {promised}");
         promised = first;
-        // It is killed wherever it is after so many promises.
+        // Kill the child after a varying number of acknowledgements, whatever it is doing then.
         for _ in 0..5 + 37 * round % 60 {
-            let line = lines.next().expect("the child never ends");
-            promised = number(line).expect("it says nothing else");
+            let line = lines.next().expect("the child never exits");
+            promised = number(line).expect("the child prints only acknowledgements");
         }
         child.kill().unwrap();
         child.wait().unwrap();
-        // The last line may be cut off; it then says less than was promised.
+        // The last line may be truncated and then shows too low an index, so take the maximum.
         promised = lines.filter_map(number).fold(promised, u64::max);
     }
     let dir = NodeDir::open(tmp.path(), 1).unwrap();

@@ -1,5 +1,5 @@
-//! Every file of a node's directory, damaged in every way that a disk knows: the node must not open,
-//! and say what is damaged; or have all that it had promised, and answer rightly.
+//! Damages every file of a node's directory in several ways. The node must either refuse to open and name the damage,
+//! or have all acknowledged data and return correct results.
 
 use std::fmt;
 use std::fs;
@@ -14,7 +14,7 @@ use crate::log::{DiskLog, LogId, LogOptions, LogState, LogStore, Record, Vote};
 use crate::node_dir::NodeDir;
 use crate::state::{Applied, RocksState, StateOptions, StateStore};
 
-/// The state was synced with this entry, then the log was purged up to it.
+/// The entry up to which the state was synced and the log was then purged.
 const PURGED: u64 = 219;
 const LAST: u64 = 259;
 
@@ -26,7 +26,7 @@ fn id(index: u64) -> LogId {
     }
 }
 
-/// A thousand bytes that do not compress, told by `seed`.
+/// Returns 1000 incompressible bytes that are determined by `seed`.
 fn noise(seed: u64) -> Vec<u8> {
     (0..125u64)
         .flat_map(|at| xxhash_rust::xxh3::xxh3_64_with_seed(&at.to_be_bytes(), seed).to_be_bytes())
@@ -61,7 +61,7 @@ fn applied(index: u64) -> Applied {
 
 type Rows = Vec<(Vec<u8>, Vec<u8>)>;
 
-/// The rows after an entry.
+/// Returns the rows of the state after entry `index`.
 fn rows_after(index: Option<u64>) -> Rows {
     let Some(index) = index else { return Vec::new() };
     let last = (b"last".to_vec(), index.to_string().into_bytes());
@@ -77,7 +77,7 @@ fn vote() -> Vote {
     }
 }
 
-/// Hardly any cache, so that all is read from disk.
+/// Opens the log with a tiny cache, so that entries are read from disk.
 fn open_log(dir: &NodeDir) -> Result<DiskLog, crate::OpenError> {
     let options = LogOptions {
         cache_bytes_max: 300,
@@ -92,19 +92,20 @@ fn open_state(dir: &NodeDir) -> Result<RocksState, crate::OpenError> {
     RocksState::open(&dir.state_dir(), StateOptions::default(), no_failure())
 }
 
-/// What a node leaves behind that has installed a snapshot at 99, purged its log up to `PURGED` and
-/// applied `LAST`. With a restart in between, the log has both tables and RocksDB's log.
+/// Creates the directory of a node that installed a snapshot at entry 99, purged its log up to `PURGED` and applied
+/// `LAST`. Returns its store id. If `restarted` is set, the log has both tables and a write-ahead log.
 fn make_node(path: &Path, restarted: bool) -> String {
     make_node_seen(path, restarted, |_, _| {})
 }
 
-/// The same with a log in segments.
+/// Like `make_node`, but with a segmented log.
 fn make_node_with_segments(path: &Path, restarted: bool) -> String {
     NodeDir::open(path, 1).unwrap().leave_format_1().unwrap();
     make_node(path, restarted)
 }
 
-/// The same; `look` sees the directory when nothing but the snapshot, at entry 99, is in the state, and when all is.
+/// Like `make_node`, but calls `look` after the snapshot is installed at entry 99 and, unless `restarted`, after the
+/// last entry.
 fn make_node_seen(path: &Path, restarted: bool, look: impl Fn(&NodeDir, u64)) -> String {
     let dir = NodeDir::open(path, 1).unwrap();
     dir.set_cluster_id("c1").unwrap();
@@ -133,20 +134,20 @@ fn make_node_seen(path: &Path, restarted: bool, look: impl Fn(&NodeDir, u64)) ->
     }
     advance(&log, &state, PURGED + 1..=LAST - 20);
     drop((log, state));
-    // Opening writes RocksDB's log into tables.
+    // Reopening flushes RocksDB's write-ahead log into tables.
     let (log, state) = (open_log(&dir).unwrap(), open_state(&dir).unwrap());
     advance(&log, &state, LAST - 19..=LAST);
     dir.identity().store_id
 }
 
-/// How a node is found.
+/// The result of starting a node.
 #[derive(Debug, PartialEq, Eq)]
 enum Found {
     Complete,
-    /// The state ends here; the log has the rest.
+    /// The state ends at this index, and the log has the later entries.
     Behind(Option<u64>),
     Refused(String),
-    /// It opens and answers, but wrongly.
+    /// The node opens but returns wrong data.
     Lying(String),
 }
 
@@ -161,7 +162,7 @@ impl fmt::Display for Found {
     }
 }
 
-/// Starts the node as far as storage goes and reads everything.
+/// Opens the node's stores as at startup, and reads everything.
 fn start(path: &Path, store_id: &str) -> Found {
     read_all(path, store_id).unwrap_or_else(Found::Refused)
 }
@@ -201,7 +202,7 @@ fn read_all(path: &Path, store_id: &str) -> Result<Found, String> {
     if at == Some(LAST) {
         return Ok(Found::Complete);
     }
-    // It is rebuilt from what the log has.
+    // Apply the missing entries again.
     for index in at.map_or(0, |at| at + 1)..=LAST {
         state
             .write(changes(index), &applied(index))
@@ -218,7 +219,7 @@ fn read_all(path: &Path, store_id: &str) -> Result<Found, String> {
 enum Damage {
     FlippedBit,
     Halved,
-    /// The last bytes are missing, as of a write that never reached the disk.
+    /// The last bytes are missing, as after a write that never reached the disk.
     Torn,
     Deleted,
 }
@@ -239,40 +240,40 @@ impl Damage {
     }
 }
 
-/// What must become of a node with a damaged file.
+/// The expected outcome for a node with a damaged file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Must {
     BeRefused,
     BeComplete,
-    /// Whatever is found is right, but it need not be refused.
+    /// The node may be refused or may open, but must not return wrong data.
     NotLie,
 }
 
-/// `file` is relative to the node's directory.
+/// Returns the expected outcome. `file` is relative to the node's directory.
 fn must(file: &str, damage: Damage) -> Must {
     use Damage::{FlippedBit, Torn};
     let name = file.rsplit('/').next().unwrap_or(file);
     match (name, damage) {
         ("IDENTITY", _) if file == "IDENTITY" => Must::BeRefused,
-        // One of its halves is enough, and without it a loss could not be noticed, but nothing is lost.
+        // One of the mark's slots is enough. Without a mark a loss could not be detected, but no data is lost.
         ("log.mark", _) => Must::BeComplete,
         ("POINTER" | "CURRENT", _) => Must::BeRefused,
-        // RocksDB makes these anew, or can do without.
+        // RocksDB recreates these files or does not need them.
         ("LOCK" | "LOG" | "IDENTITY", _) => Must::BeComplete,
         (name, _) if name.starts_with("OPTIONS-") || name.starts_with("LOG.old.") => Must::BeComplete,
-        // RocksDB takes a torn end for a change of its tables that was never completed.
+        // RocksDB treats a torn end as a table change that was never completed.
         (name, Torn) if name.starts_with("MANIFEST-") => Must::NotLie,
         (name, _) if name.starts_with("MANIFEST-") => Must::BeRefused,
-        // The bit may lie where nobody reads.
+        // The flipped bit may be in a part that is never read.
         (name, FlippedBit) if name.ends_with(".sst") => Must::NotLie,
         (name, _) if name.ends_with(".sst") => Must::BeRefused,
-        // One whose writes are in tables may still lie there.
+        // The file may be an obsolete one whose writes are already in tables.
         (name, _) if name.ends_with(".log") => Must::NotLie,
         _ => panic!("what is {file}?"),
     }
 }
 
-/// All files below `dir` that are not empty, relative to it.
+/// Returns the relative paths of all non-empty files below `dir`.
 fn files(dir: &Path) -> Vec<PathBuf> {
     fn collect(dir: &Path, root: &Path, out: &mut Vec<PathBuf>) {
         for entry in fs::read_dir(dir).unwrap() {
@@ -290,8 +291,8 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     out
 }
 
-/// Damages each file that `choose` takes, one at a time. What came of it must mention all `kinds`, so
-/// that no kind of file silently stops being there.
+/// Damages each file that `choose` selects, one at a time. The report of the results must contain each of `kinds`, so
+/// that the test notices if a kind of file disappears.
 fn damage_each(choose: impl Fn(&str) -> bool, kinds: &[&str]) {
     damage_each_of(make_node, choose, kinds);
 }
@@ -365,7 +366,7 @@ fn damage_to_the_state_is_never_a_wrong_answer() {
     damage_each(|file| file.starts_with("state/"), &kinds);
 }
 
-/// RocksDB would read these for ever: neither a start nor an end.
+/// RocksDB would loop forever on such a record, so the node would neither start nor exit.
 #[test]
 fn a_record_of_a_kind_that_is_never_written_is_refused() {
     let tmp = tempfile::tempdir().unwrap();
@@ -378,8 +379,8 @@ fn a_record_of_a_kind_that_is_never_written_is_refused() {
             continue;
         }
         let mut bytes = fs::read(good.join(&file)).unwrap();
-        // A record begins with a checksum of 4 bytes, its length and its kind. Where the log's writer has
-        // gathered everything into one, there is no second.
+        // A record begins with a 4-byte checksum, its length and its kind. If the log's writer batched everything into
+        // one record, there is no second one.
         let second = 7 + usize::from(u16::from_le_bytes([bytes[4], bytes[5]]));
         let at = if second < bytes.len() { second } else { 0 };
         assert_eq!(bytes[at + 6], 1, "a whole record in {name}");
@@ -411,7 +412,7 @@ fn damage_to_the_node_s_own_files_is_never_a_wrong_answer() {
     damage_each(|file| !file.contains('/'), &["IDENTITY", "log.mark"]);
 }
 
-/// A process that is killed takes along what its state had in memory.
+/// A killed process loses the part of its state that was only in memory.
 #[test]
 fn a_state_that_has_lost_what_was_not_synced_is_rebuilt() {
     let tmp = tempfile::tempdir().unwrap();
@@ -427,7 +428,7 @@ fn a_state_that_has_lost_what_was_not_synced_is_rebuilt() {
     assert_eq!(start(&node, &store_id), Found::Complete, "it was closed since");
 }
 
-/// The state is whole, as far as it goes.
+/// The state is an intact but older copy.
 #[test]
 fn a_state_that_has_lost_what_was_synced_is_refused() {
     let tmp = tempfile::tempdir().unwrap();
@@ -453,14 +454,14 @@ fn a_state_that_has_lost_what_was_synced_is_refused() {
     }
 }
 
-/// A directory that is missing altogether.
+/// Here the state's directory is missing entirely.
 #[test]
 fn a_missing_state_is_only_rebuilt_from_a_whole_log() {
     let tmp = tempfile::tempdir().unwrap();
     let store_id = make_node(&tmp.path().join("node"), true);
     let node = tmp.path().join("node");
     fs::remove_dir_all(node.join("state")).unwrap();
-    // The empty state that the first start makes must not pass for one at the next.
+    // The first attempt creates an empty state, which the second attempt must not accept either.
     for _ in 0..2 {
         match start(&node, &store_id) {
             Found::Refused(reason) => {

@@ -1,4 +1,4 @@
-//! Log and state together, in a directory of a node.
+//! Tests of the log and the state together in a node's directory.
 
 mod crash;
 mod damage;

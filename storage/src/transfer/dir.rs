@@ -1,12 +1,12 @@
-//! Who removes a snapshot's directory.
+//! Ownership and cleanup of a snapshot's directory.
 
 use std::path::{Path, PathBuf};
 
 use crate::aside::aside;
 use crate::small_file;
 
-/// Owns the directory of a checkpoint and removes it when it is dropped. Whoever still reads it keeps
-/// it in an `Arc`. That it was renamed away meanwhile (an installation uses it up) is fine.
+/// Owns the directory of a checkpoint and removes it when dropped. Readers share it through an `Arc`. The directory may
+/// already be gone by then, because an installation renames it.
 #[derive(Debug)]
 pub struct SnapshotDir {
     path: PathBuf,
@@ -25,7 +25,7 @@ impl SnapshotDir {
 impl Drop for SnapshotDir {
     fn drop(&mut self) {
         if let Err(error) = aside(|| small_file::remove_tree(&self.path)) {
-            tracing::warn!(dir = %self.path.display(), %error, "failed to remove a snapshot, the next start will");
+            tracing::warn!(dir = %self.path.display(), %error, "failed to remove a snapshot; will retry at startup");
         }
     }
 }

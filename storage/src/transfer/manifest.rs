@@ -1,4 +1,4 @@
-//! Which files a checkpoint has.
+//! The list of a checkpoint's files.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -7,14 +7,14 @@ use std::path::Path;
 
 use bincode::{Decode, Encode};
 
-/// A state of 4 TiB has so many files of 64 MiB: more is damage or malice.
+/// The number of 64 MiB files in a state of 4 TiB. A manifest with more is damaged or malicious.
 const FILES_MAX: usize = 1 << 16;
 /// 4 TiB.
 const BYTES_MAX: u64 = 4 << 40;
-/// RocksDB's names have some 20 characters.
+/// RocksDB's file names have about 20 characters.
 const NAME_BYTES_MAX: usize = 100;
 
-/// The files of a checkpoint in the order in which they travel.
+/// The files of a checkpoint, in the order in which they are sent.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct Manifest {
     pub files: Vec<FileEntry>,
@@ -27,7 +27,7 @@ pub struct FileEntry {
 }
 
 impl Manifest {
-    /// What lies in `dir`, by name, sizes as they are now: the directory must not change any more.
+    /// Lists the files in `dir` with their current sizes, sorted by name. The directory must not change afterwards.
     pub fn of(dir: &Path) -> io::Result<Manifest> {
         let mut files = Vec::new();
         for entry in fs::read_dir(dir)? {
@@ -36,7 +36,7 @@ impl Manifest {
             let name = entry
                 .file_name()
                 .into_string()
-                .map_err(|name| refused(format!("{name:?} in {} is no file of a checkpoint", dir.display())))?;
+                .map_err(|name| refused(format!("{name:?} in {} is not a checkpoint file", dir.display())))?;
             if is_left_out(&name) {
                 continue;
             }
@@ -61,14 +61,15 @@ impl Manifest {
             .fold(0, |total, file| total.saturating_add(file.bytes))
     }
 
-    /// Refuses what no sender makes: a manifest comes from the network, and its names become files.
+    /// Rejects a manifest that no valid sender would produce. A manifest arrives over the network, and its names are
+    /// used as file names.
     pub(super) fn check(&self) -> io::Result<()> {
         if self.files.is_empty() {
             return Err(refused("the manifest names no files".to_owned()));
         }
         if self.files.len() > FILES_MAX {
             return Err(refused(format!(
-                "the manifest names {} files, at most {FILES_MAX} are taken",
+                "the manifest names {} files, at most {FILES_MAX} are allowed",
                 self.files.len()
             )));
         }
@@ -76,11 +77,11 @@ impl Manifest {
         for FileEntry { name, .. } in &self.files {
             if !is_plain(name) {
                 return Err(refused(format!(
-                    "the manifest names {name:?}, which is no plain file name"
+                    "the manifest names {name:?}, which is not a plain file name"
                 )));
             }
             if is_left_out(name) {
-                return Err(refused(format!("the manifest names {name:?}, which does not travel")));
+                return Err(refused(format!("the manifest names {name:?}, which is never sent")));
             }
             if !seen.insert(name.as_str()) {
                 return Err(refused(format!("the manifest names {name:?} twice")));
@@ -89,13 +90,13 @@ impl Manifest {
         let total = self.total_bytes();
         if total > BYTES_MAX {
             return Err(refused(format!(
-                "the manifest promises {total} bytes, at most {BYTES_MAX} are taken"
+                "the manifest totals {total} bytes, at most {BYTES_MAX} are allowed"
             )));
         }
         Ok(())
     }
 
-    /// Tells manifests apart; part of every chunk's checksum.
+    /// Returns a checksum that identifies the manifest. It is part of every chunk's checksum.
     pub(super) fn sum(&self) -> u32 {
         let mut hasher = crc32fast::Hasher::new();
         for FileEntry { name, bytes } in &self.files {
@@ -107,14 +108,14 @@ impl Manifest {
     }
 }
 
-/// RocksDB makes these anew whenever it opens a directory: the lock, and the text that it writes for
-/// people (LOG, and LOG.old.* of earlier openings).
+/// Returns whether RocksDB recreates this file whenever it opens a directory: its lock, and its text logs (LOG, and
+/// LOG.old.* from earlier runs).
 fn is_left_out(name: &str) -> bool {
     name == "LOCK" || name == "LOG" || name.starts_with("LOG.old.")
 }
 
-/// Letters, digits and what RocksDB's names (`MANIFEST-000005`, `000012.sst`) and the memory twin's
-/// have besides: nothing that could lead out of a directory, hide, or be a directory.
+/// Returns whether `name` is a safe file name, such as `MANIFEST-000005` or `000012.sst`. It must not be able to escape
+/// the directory, be hidden, or name a directory.
 fn is_plain(name: &str) -> bool {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'-' | b'_');
     !name.is_empty() && name.len() <= NAME_BYTES_MAX && !name.starts_with('.') && name.bytes().all(plain)

@@ -1,17 +1,17 @@
-//! How a checkpoint directory travels from one node to another: as a [`Manifest`], then as
-//! [`Chunk`]s in order, into a directory that is made durable and can be installed.
+//! Transfers a checkpoint directory from one node to another: first a [`Manifest`], then [`Chunk`]s in order. The
+//! receiver writes them into a durable directory that can be installed.
 //!
-//! The manifest has names and sizes only, and each chunk a checksum of its own. Checksums of whole
-//! files in the manifest would cost a full read of the state before the first byte leaves, and find
-//! nothing more: chunks are taken in order only, without a gap, up to exactly the promised size, so that
-//! the chunks' checksums cover every byte of every file. A chunk's checksum also covers the manifest, the
-//! file's number and the offset: a whole chunk of another snapshot, or of another place, is refused.
+//! The manifest has only names and sizes, and each chunk has its own checksum. Checksums of whole files in the manifest
+//! would require reading the entire state before sending the first byte, and would detect nothing more. Chunks are
+//! accepted only in order, without gaps, and up to exactly the declared size, so their checksums cover every byte of
+//! every file. A chunk's checksum also covers the manifest, the file's number and the offset, so an intact chunk from
+//! another snapshot or position is rejected.
 //!
-//! This protects the way. What lies on the sender's disk is protected by RocksDB's own checksums, which
-//! travel inside the files and are checked wherever the state is read.
+//! These checksums protect the data in transit. The data on the sender's disk is protected by RocksDB's own checksums,
+//! which are part of the files and are verified wherever the state is read.
 //!
-//! Nothing here waits for a network: [`SnapshotReader`] is asked for chunks, [`SnapshotWriter`] is given
-//! them. Both do blocking IO, so they belong on a thread that may block.
+//! This module does no network IO. The caller reads chunks from a [`SnapshotReader`] and passes them to a
+//! [`SnapshotWriter`]. Both do blocking IO, so use them on a thread that may block.
 
 mod dir;
 mod manifest;
@@ -29,24 +29,24 @@ pub use pieces::{PieceReader, PieceWriter, Pieces};
 pub use reader::SnapshotReader;
 pub use writer::SnapshotWriter;
 
-/// What a chunk holds at most. Large enough that the disk reads in long runs, small enough that a
-/// frame of it does not hold up anything else for long, and that a few in flight take little memory.
+/// The maximum size of a chunk. It is large enough for efficient sequential reads. It is small enough that a chunk's
+/// frame does not delay other traffic for long, and that a few chunks in flight take little memory.
 pub const CHUNK_BYTES: usize = 1 << 20;
 
 /// A piece of one file.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Chunk {
-    /// Which file of the manifest, from 0.
+    /// The index of the file in the manifest, from 0.
     pub file: u32,
-    /// Where in the file the bytes begin.
+    /// The offset of `bytes` in the file.
     pub offset: u64,
     pub bytes: Vec<u8>,
-    /// Over the manifest, `file`, `offset` and `bytes`.
+    /// The checksum over the manifest, `file`, `offset` and `bytes`.
     pub crc32: u32,
 }
 
 impl Chunk {
-    /// `manifest_sum` is [`Manifest::sum`].
+    /// Creates a chunk and computes its checksum. `manifest_sum` is [`Manifest::sum`].
     fn seal(manifest_sum: u32, file: u32, offset: u64, bytes: Vec<u8>) -> Self {
         let crc32 = checksum(manifest_sum, file, offset, &bytes);
         Self {
@@ -62,7 +62,7 @@ impl Chunk {
     }
 }
 
-/// Without the bytes, which nobody wants to see in a message.
+/// Prints the length of the data instead of the data.
 impl std::fmt::Debug for Chunk {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Chunk")

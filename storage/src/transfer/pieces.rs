@@ -1,7 +1,7 @@
-//! A checkpoint as numbered pieces: its files, one after the other in the order of the manifest, are one run of bytes,
-//! which is cut into pieces of one size. So a piece can be asked for again, and in any order.
+//! Splits a checkpoint into numbered pieces. Its files are concatenated in manifest order and cut into pieces of equal
+//! size, so a piece can be requested repeatedly and in any order.
 //!
-//! Nothing here has checksums: whoever sends or keeps pieces knows what they went through.
+//! Pieces have no checksums here. The code that sends or stores them is responsible for verifying them.
 
 use std::fs::{self, File};
 use std::io;
@@ -13,14 +13,14 @@ use super::manifest::refused;
 use super::{FileEntry, Manifest, SnapshotDir};
 use crate::small_file;
 
-/// A manifest that is cut into pieces.
+/// A manifest whose files are divided into pieces.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pieces {
     manifest: Manifest,
     piece_bytes: u64,
 }
 
-/// A part of a piece: so many bytes of a file, from here on.
+/// The part of a piece that is in one file: `bytes` bytes starting at `offset`.
 struct Part<'a> {
     file: &'a FileEntry,
     offset: u64,
@@ -28,12 +28,12 @@ struct Part<'a> {
 }
 
 impl Pieces {
-    /// Refuses files that no checkpoint has, and pieces without size.
+    /// Fails if `files` is not a valid manifest or `piece_bytes` is zero.
     pub fn new(files: Vec<FileEntry>, piece_bytes: u64) -> io::Result<Pieces> {
         let manifest = Manifest { files };
         manifest.check()?;
         if piece_bytes == 0 || usize::try_from(piece_bytes).is_err() {
-            return Err(refused(format!("pieces of {piece_bytes} bytes")));
+            return Err(refused(format!("invalid piece size: {piece_bytes} bytes")));
         }
         Ok(Pieces { manifest, piece_bytes })
     }
@@ -54,7 +54,7 @@ impl Pieces {
         self.total_bytes().div_ceil(self.piece_bytes)
     }
 
-    /// The size of a piece, counted from 0. All but the last one are equal.
+    /// Returns the size of a piece, counted from 0. All pieces but the last have the same size.
     pub fn bytes_of(&self, piece: u64) -> u64 {
         let begin = piece.saturating_mul(self.piece_bytes);
         self.total_bytes().saturating_sub(begin).min(self.piece_bytes)
@@ -95,7 +95,7 @@ impl Pieces {
     }
 }
 
-/// Gives the pieces of a checkpoint, and keeps its directory alive.
+/// Reads the pieces of a checkpoint, and keeps its directory from being removed.
 #[derive(Debug, Clone)]
 pub struct PieceReader {
     dir: Arc<SnapshotDir>,
@@ -115,7 +115,7 @@ impl PieceReader {
         &self.pieces
     }
 
-    /// Counted from 0. None: there is no such piece.
+    /// Reads a piece, counted from 0. Returns `None` if there is no such piece.
     pub fn read(&self, piece: u64) -> io::Result<Option<Vec<u8>>> {
         match piece < self.pieces.count() {
             true => self.pieces.read(self.dir.path(), piece).map(Some),
@@ -124,7 +124,7 @@ impl PieceReader {
     }
 }
 
-/// Makes the files of a checkpoint from its pieces, in any order. What is there of an earlier attempt can be kept.
+/// Assembles the files of a checkpoint from its pieces, in any order. Pieces from an earlier attempt can be kept.
 #[derive(Debug)]
 pub struct PieceWriter {
     dir: PathBuf,
@@ -132,7 +132,7 @@ pub struct PieceWriter {
 }
 
 impl PieceWriter {
-    /// Files in `dir` that are not of this checkpoint are removed.
+    /// Prepares `dir`, and deletes the files in it that do not belong to this checkpoint.
     pub fn begin(dir: &Path, pieces: Pieces) -> io::Result<PieceWriter> {
         fs::create_dir_all(dir)?;
         for entry in fs::read_dir(dir)? {
@@ -145,7 +145,7 @@ impl PieceWriter {
                 fs::remove_file(entry.path())?;
             }
         }
-        // Also those that are empty.
+        // Create all files now, because empty ones get no piece.
         for file in pieces.files() {
             let path = dir.join(&file.name);
             File::options().create(true).truncate(false).write(true).open(path)?;
@@ -156,7 +156,7 @@ impl PieceWriter {
         })
     }
 
-    /// What lies where the piece belongs. None: not all of it.
+    /// Returns the bytes currently stored at the piece's position, or `None` if they cannot all be read.
     pub fn stored(&self, piece: u64) -> Option<Vec<u8>> {
         self.pieces.read(&self.dir, piece).ok()
     }
@@ -181,7 +181,7 @@ impl PieceWriter {
         Ok(())
     }
 
-    /// Every file must be complete. Then it is durable.
+    /// Checks that every file has its full length, and makes the directory durable.
     pub fn finish(self) -> io::Result<()> {
         for file in self.pieces.files() {
             let found = fs::metadata(self.dir.join(&file.name))?.len();
@@ -197,7 +197,7 @@ impl PieceWriter {
 mod tests {
     use super::*;
 
-    /// Files of all sizes that matter to pieces of 10 bytes.
+    /// Creates files with all sizes that are edge cases for pieces of 10 bytes.
     fn fill(dir: &Path) -> Vec<u8> {
         fs::create_dir(dir).unwrap();
         let mut all = Vec::new();
@@ -221,7 +221,7 @@ mod tests {
         assert_eq!((0..4).flat_map(|piece| read(piece).unwrap()).collect::<Vec<_>>(), all);
         assert_eq!(read(4), None);
 
-        // Something else, and something too long, from an earlier attempt.
+        // Leave an unrelated file and an oversized one, as from an earlier attempt.
         fs::create_dir(&to).unwrap();
         fs::write(to.join("x"), "x").unwrap();
         fs::write(to.join("c"), "much too long").unwrap();

@@ -1,4 +1,4 @@
-//! The sender's side.
+//! The sending side of a snapshot transfer.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -6,13 +6,13 @@ use std::sync::Arc;
 
 use super::{CHUNK_BYTES, Chunk, Manifest, SnapshotDir};
 
-/// Gives the chunks of a checkpoint in order. It keeps the directory alive.
+/// Reads the chunks of a checkpoint in order, and keeps its directory from being removed.
 #[derive(Debug)]
 pub struct SnapshotReader {
     dir: Arc<SnapshotDir>,
     manifest: Manifest,
     manifest_sum: u32,
-    /// The file that is being read; empty files give no chunks.
+    /// The index of the file being read. Empty files produce no chunks.
     file: usize,
     opened: Option<File>,
     offset: u64,
@@ -31,13 +31,13 @@ impl SnapshotReader {
         })
     }
 
-    /// To be sent before the first chunk.
+    /// Returns the manifest, which must be sent before the first chunk.
     pub fn manifest(&self) -> &Manifest {
         &self.manifest
     }
 
-    /// None after the last one. After an error the stream must be given up: a checkpoint does not
-    /// change, so a file that is shorter than it was, or gone, is damage.
+    /// Returns the next chunk, or `None` after the last one. After an error the transfer must be aborted: a checkpoint
+    /// never changes, so a missing or shortened file means damage.
     pub fn next_chunk(&mut self) -> io::Result<Option<Chunk>> {
         loop {
             let Some(entry) = self.manifest.files.get(self.file) else {

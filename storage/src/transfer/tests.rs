@@ -1,4 +1,4 @@
-//! A snapshot's way from one directory to another, and what must not arrive.
+//! Tests the transfer of a snapshot between directories, and the rejection of invalid transfers.
 
 use std::fs;
 use std::io;
@@ -11,7 +11,7 @@ use super::*;
 use crate::log::LogId;
 use crate::state::{Applied, MemoryState, RocksState, StateOptions, StateStore};
 
-/// Files of all sizes that matter, in the order in which they travel: 3 MiB + 5 bytes in all.
+/// Returns files with all edge-case sizes, in transfer order. They total 3 MiB + 5 bytes.
 fn files() -> Vec<(&'static str, Vec<u8>)> {
     let pattern = |bytes: usize| (0..bytes).map(|at| (at * 7 % 251) as u8).collect::<Vec<u8>>();
     vec![
@@ -89,7 +89,7 @@ fn what_was_sent_arrives() {
     assert!(!tmp.path().join("in").exists());
 }
 
-/// The manifest is sent, so it is encoded; that it comes back the same is what its sum relies on.
+/// The manifest is encoded for sending, and the chunks' checksums rely on it decoding unchanged.
 #[test]
 fn manifest_and_chunk_survive_their_encoding() {
     let tmp = tempfile::tempdir().unwrap();
@@ -116,7 +116,7 @@ fn id(index: u64) -> LogId {
     }
 }
 
-/// Some 3 MiB of rows that do not compress.
+/// Writes about 3 MiB of incompressible rows.
 fn fill(state: &impl StateStore) {
     for batch in 1..=30u64 {
         let row = |n: u64| Change::Put {
@@ -139,7 +139,7 @@ fn travel(from: &impl StateStore, to: &impl StateStore, tmp: &Path) {
     let (manifest, chunks) = read(&tmp.join("out"));
     let arrived = receive(&tmp.join("in"), manifest, &chunks).unwrap();
     assert_eq!(to.install(arrived.path()).unwrap(), applied);
-    // The installation has used it up, which must not matter to its owner.
+    // The installation has consumed the directory, which must not make the drop fail.
     drop(arrived);
     assert_eq!(to.applied().unwrap().last, Some(id(30)));
     assert_eq!(to.installed(), Some(id(30)));
@@ -164,7 +164,7 @@ fn a_state_on_disk_travels() {
     let tmp = tempfile::tempdir().unwrap();
     let (from, to) = (open(&tmp.path().join("from")), open(&tmp.path().join("to")));
     travel(&from, &to, tmp.path());
-    // What was left out is nothing that a restart needs.
+    // A restart does not need the files that were left out.
     drop(to);
     let to = open(&tmp.path().join("to"));
     assert_eq!(to.state_hash().unwrap(), from.state_hash().unwrap());
@@ -183,7 +183,7 @@ fn locks_and_texts_for_people_stay_behind() {
     fill(&state);
     let dir = tmp.path().join("out");
     state.checkpoint(&dir).unwrap();
-    // What RocksDB leaves where it opens a database to write.
+    // The files that RocksDB creates when it opens a database for writing.
     for name in ["LOCK", "LOG", "LOG.old.1"] {
         std::fs::write(dir.join(name), "x").unwrap();
     }
@@ -206,7 +206,7 @@ fn locks_and_texts_for_people_stay_behind() {
     }
 }
 
-/// What may happen on the way, and what is said about it.
+/// Each case is a fault in transit, with the expected error text.
 #[test]
 fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
     type Damage = fn(&mut Manifest, &mut Vec<Chunk>);
@@ -225,17 +225,17 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
         ("a chunk of another file", "checksum", |_, chunks| chunks[4].file = 2),
         (
             "a missing chunk",
-            "byte 2097152 of file 2 comes where byte 1048576 of file 2 (c)",
+            "byte 2097152 of file 2, expected byte 1048576 of file 2 (c)",
             |_, chunks| {
                 chunks.remove(2);
             },
         ),
         (
             "chunks out of order",
-            "comes where byte 0 of file 2 (c)",
+            "expected byte 0 of file 2 (c)",
             |_, chunks| chunks.swap(1, 2),
         ),
-        ("a chunk twice", "comes where", |_, chunks| {
+        ("a chunk twice", "expected byte", |_, chunks| {
             chunks.insert(1, chunks[0].clone())
         }),
         (
@@ -261,7 +261,7 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
         }),
         (
             "too many bytes",
-            "d has 4 bytes, but bytes up to 5 come",
+            "d has 4 bytes, but a chunk ends at byte 5",
             |manifest, chunks| {
                 chunks[4] = Chunk::seal(manifest.sum(), 3, 0, vec![0; 5]);
             },
@@ -276,25 +276,25 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
         ("an empty chunk", "a chunk of 0 bytes", |manifest, chunks| {
             chunks[1] = Chunk::seal(manifest.sum(), 2, 0, vec![]);
         }),
-        ("a name with a slash", "\"../b\", which is no plain", |manifest, _| {
+        ("a name with a slash", "\"../b\", which is not a plain", |manifest, _| {
             manifest.files[1].name = "../b".to_owned();
         }),
-        ("the parent", "\"..\", which is no plain", |manifest, _| {
+        ("the parent", "\"..\", which is not a plain", |manifest, _| {
             manifest.files[1].name = "..".to_owned()
         }),
-        ("a hidden file", "\".b\", which is no plain", |manifest, _| {
+        ("a hidden file", "\".b\", which is not a plain", |manifest, _| {
             manifest.files[1].name = ".b".to_owned()
         }),
-        ("an empty name", "\"\", which is no plain", |manifest, _| {
+        ("an empty name", "\"\", which is not a plain", |manifest, _| {
             manifest.files[1].name = String::new()
         }),
-        ("a name with a zero", "which is no plain", |manifest, _| {
+        ("a name with a zero", "which is not a plain", |manifest, _| {
             manifest.files[1].name = "b\0".to_owned()
         }),
-        ("a long name", "which is no plain", |manifest, _| {
+        ("a long name", "which is not a plain", |manifest, _| {
             manifest.files[1].name = "b".repeat(101)
         }),
-        ("a lock", "\"LOCK\", which does not travel", |manifest, _| {
+        ("a lock", "\"LOCK\", which is never sent", |manifest, _| {
             manifest.files[1].name = "LOCK".to_owned();
         }),
         ("a name twice", "\"c\" twice", |manifest, _| {
@@ -304,12 +304,12 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
         ("too many files", "names 65537 files", |manifest, _| {
             manifest.files = (0..=1 << 16).map(|n| entry(&n.to_string(), 1)).collect();
         }),
-        ("too much", "promises 4398046511105 bytes", |manifest, _| {
+        ("too much", "totals 4398046511105 bytes", |manifest, _| {
             manifest.files = vec![entry("a", 1), entry("b", 4 << 40)];
         }),
         (
             "more than can be counted",
-            "promises 18446744073709551615 bytes",
+            "totals 18446744073709551615 bytes",
             |manifest, _| {
                 manifest.files = vec![entry("a", u64::MAX), entry("b", u64::MAX)];
             },
@@ -331,7 +331,7 @@ fn what_is_not_the_snapshot_is_refused_and_leaves_nothing_behind() {
     }
 }
 
-/// One who goes on after an error must not end up with a snapshot that lacks a chunk.
+/// A caller that continues after an error must not end up with a snapshot that lacks a chunk.
 #[test]
 fn nothing_is_taken_after_an_error() {
     let tmp = tempfile::tempdir().unwrap();

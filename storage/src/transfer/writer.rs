@@ -1,4 +1,4 @@
-//! The receiver's side.
+//! The receiving side of a snapshot transfer.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -8,28 +8,29 @@ use super::manifest::refused;
 use super::{CHUNK_BYTES, Chunk, Manifest, SnapshotDir};
 use crate::small_file;
 
-/// How much of a file may wait to be written back. The Raft log is mostly on the same disk: a sync of
-/// hundreds of MiB at the end would let its small syncs wait for seconds.
+/// The amount of data after which a file is synced. The Raft log is usually on the same disk, and a single sync of
+/// hundreds of MiB at the end would delay its small syncs for seconds.
 const UNSYNCED_BYTES_MAX: u64 = 4 << 20;
 
-/// Takes the chunks of a snapshot in order. Dropped before [`Self::finish`] it removes what it wrote.
+/// Writes the chunks of a snapshot in order. If dropped before [`Self::finish`], it deletes its directory.
 #[derive(Debug)]
 pub struct SnapshotWriter {
     dir: SnapshotDir,
     manifest: Manifest,
     manifest_sum: u32,
-    /// The next byte belongs to this file, at this offset; its `opened` is none before its first byte.
+    /// The index of the file that the next byte belongs to, at `offset`. `opened` is `None` before the file's first
+    /// byte.
     file: usize,
     offset: u64,
     opened: Option<File>,
     unsynced_bytes: u64,
     received_bytes: u64,
-    /// After an error what lies on disk is unknown, and nothing more is taken.
+    /// Set after an error. The contents on disk are then unknown, so no more chunks are accepted.
     failed: bool,
 }
 
 impl SnapshotWriter {
-    /// Makes `dir`, which must not exist.
+    /// Validates `manifest` and creates `dir`, which must not exist.
     pub fn begin(dir: &Path, manifest: Manifest) -> io::Result<SnapshotWriter> {
         manifest.check()?;
         fs::create_dir(dir).map_err(|error| failed("create", dir, error))?;
@@ -48,11 +49,11 @@ impl SnapshotWriter {
         Ok(writer)
     }
 
-    /// Takes the next chunk. A chunk that is damaged, that does not follow the one before or that
-    /// exceeds its file is refused (`InvalidData`); after any error the snapshot must be given up.
+    /// Writes the next chunk. Fails with `InvalidData` if the chunk is damaged, out of order, or exceeds its file.
+    /// After any error the transfer must be aborted.
     pub fn write(&mut self, chunk: &Chunk) -> io::Result<()> {
         if self.failed {
-            return Err(refused("the snapshot was given up after an error".to_owned()));
+            return Err(refused("the snapshot was abandoned after an error".to_owned()));
         }
         let written = self.check(chunk).and_then(|()| self.store(&chunk.bytes));
         self.failed = written.is_err();
@@ -63,10 +64,10 @@ impl SnapshotWriter {
         self.received_bytes
     }
 
-    /// Every file must be complete. When it returns, the directory is durable under its name.
+    /// Checks that every file is complete, and makes the directory and its name durable.
     pub fn finish(self) -> io::Result<SnapshotDir> {
         if self.failed {
-            return Err(refused("the snapshot was given up after an error".to_owned()));
+            return Err(refused("the snapshot was abandoned after an error".to_owned()));
         }
         if let Some(entry) = self.manifest.files.get(self.file) {
             return Err(refused(format!(
@@ -93,23 +94,23 @@ impl SnapshotWriter {
             )));
         }
         let Some(entry) = self.manifest.files.get(self.file) else {
-            return Err(refused("a chunk comes after the snapshot's last byte".to_owned()));
+            return Err(refused("a chunk arrived after the snapshot's last byte".to_owned()));
         };
         if (chunk.file as usize, chunk.offset) != (self.file, self.offset) {
             return Err(refused(format!(
-                "a chunk of byte {} of file {} comes where byte {} of file {} ({}) should follow",
+                "received a chunk at byte {} of file {}, expected byte {} of file {} ({})",
                 chunk.offset, chunk.file, self.offset, self.file, entry.name
             )));
         }
         let bytes = chunk.bytes.len();
         if bytes == 0 || bytes > CHUNK_BYTES {
             return Err(refused(format!(
-                "a chunk of {bytes} bytes, 1 to {CHUNK_BYTES} are taken"
+                "received a chunk of {bytes} bytes, expected 1 to {CHUNK_BYTES}"
             )));
         }
         if bytes as u64 > entry.bytes - self.offset {
             return Err(refused(format!(
-                "{} has {} bytes, but bytes up to {} come",
+                "{} has {} bytes, but a chunk ends at byte {}",
                 entry.name,
                 entry.bytes,
                 self.offset + bytes as u64
@@ -135,8 +136,8 @@ impl SnapshotWriter {
         self.pass_complete_files()
     }
 
-    /// Goes on to the file that still lacks bytes. Empty ones are made on the way, as no chunk of
-    /// them will come.
+    /// Syncs completed files and advances to the next incomplete one. Empty files are created here, because they get no
+    /// chunk.
     fn pass_complete_files(&mut self) -> io::Result<()> {
         while self
             .manifest
@@ -157,7 +158,7 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    /// Of the file whose turn it is.
+    /// Returns the path of the current file.
     fn path(&self) -> PathBuf {
         self.dir.path().join(&self.manifest.files[self.file].name)
     }

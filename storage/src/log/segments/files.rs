@@ -1,5 +1,6 @@
-//! The segments' files: filled with zeros before they are needed, and used again when their entries are purged, so that
-//! a write changes neither a file's size nor where it lies, and its sync has nothing else to wait for.
+//! Manages the segment files. A file is filled with zeros before it is needed, and is reused after its entries are
+//! purged. A write therefore changes neither the file's size nor its blocks on disk, so its sync has no metadata to
+//! wait for.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -11,29 +12,30 @@ use std::thread::JoinHandle;
 
 use crate::small_file;
 
-/// What is written and synced at once while a file is filled: little, so that the log's own syncs do not wait for it.
+/// The bytes written per sync while a file is filled with zeros. Kept small so that the log's own syncs are not
+/// delayed.
 const FILL_BYTES: usize = 64 << 10;
-/// The first segments of a new log are smaller: many logs stay small.
+/// The size of a new log's first segment. Sizes double from there, because many logs stay small.
 const FIRST_BYTES: u64 = 1 << 20;
-/// So much of the free space may lie in files that wait to be used again.
+/// Spare files may take up at most `1 / SPARE_SHARE` of the free disk space.
 const SPARE_SHARE: u64 = 4;
 const SUFFIX: &str = "log";
 
-/// Files whose entries are purged, by number.
+/// The spare files: segments whose entries are purged and whose files can be reused.
 #[derive(Debug)]
 pub(super) struct Spares {
     dir: PathBuf,
     segment_bytes: u64,
-    /// Held for look-ups, and while files are removed.
+    /// The numbers of the spare segments. Locked for look-ups and while files are deleted.
     numbers: Mutex<BTreeSet<u64>>,
 }
 
-/// What a segment's file is made of.
+/// The origin of a new segment's file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum From {
     Nothing,
     Spare(u64),
-    /// It was made ready before a restart, or a crash has cut the segment's first write.
+    /// The file already exists. It was prepared before a restart, or a crash tore the segment's first write.
     Itself,
 }
 
@@ -48,13 +50,13 @@ impl Spares {
         spares
     }
 
-    /// Entries of these segments are purged, and the log says so on disk.
+    /// Adds spare segments. Their entries must be purged, and the purge must be on disk.
     pub(super) fn add(&self, numbers: impl IntoIterator<Item = u64>) {
         self.numbers().extend(numbers);
         self.trim();
     }
 
-    /// Removes those that take too much of the free space.
+    /// Deletes spare files until they fit their share of the free disk space.
     pub(super) fn trim(&self) {
         let free_bytes = nix::sys::statvfs::statvfs(&self.dir)
             .map(|stat| stat.blocks_available().saturating_mul(stat.fragment_size()))
@@ -85,7 +87,7 @@ impl Spares {
 #[derive(Debug)]
 pub(super) struct Files {
     pub(super) spares: Arc<Spares>,
-    /// The next segment's file, which a thread makes ready.
+    /// The number of the next segment, and the thread that prepares its file.
     next: Option<(u64, JoinHandle<io::Result<File>>)>,
 }
 
@@ -94,26 +96,26 @@ impl Files {
         Self { spares, next: None }
     }
 
-    /// The size of a segment's file. A single write may be larger than that, and then its file grows.
+    /// Returns the size of the file for segment `number`. The file grows if a single write is larger than that.
     pub(super) fn bytes_of(&self, number: u64) -> u64 {
         let doublings = u32::try_from(number.saturating_sub(1)).unwrap_or(u32::MAX);
         let grown = FIRST_BYTES.checked_shl(doublings).filter(|grown| *grown >= FIRST_BYTES);
         grown.unwrap_or(u64::MAX).min(self.spares.segment_bytes)
     }
 
-    /// The file of a segment that begins now.
+    /// Returns the file for the new segment `number`, and starts preparing the next one.
     pub(super) fn take(&mut self, number: u64) -> io::Result<File> {
         let ready = match self.next.take() {
             Some((next, thread)) if next == number => thread.join().ok().and_then(Result::ok),
             _ => None,
         };
-        // What has failed a while ago may work now.
+        // If the background attempt failed, try again: the cause may be gone.
         let ready = ready.map_or_else(|| self.prepare(number)(), Ok)?;
         self.expect(number + 1)?;
         Ok(ready)
     }
 
-    /// Has a thread make the file of the next segment ready.
+    /// Starts a thread that prepares the file for segment `number`.
     pub(super) fn expect(&mut self, number: u64) -> io::Result<()> {
         let prepare = self.prepare(number);
         let thread = std::thread::Builder::new()
@@ -133,7 +135,7 @@ impl Files {
 impl Drop for Files {
     fn drop(&mut self) {
         if let Some((_, thread)) = self.next.take() {
-            // Nobody needs the file now.
+            // The file is not needed, so errors do not matter.
             let _ = thread.join();
         }
     }
@@ -143,7 +145,7 @@ pub(super) fn path_of(dir: &Path, number: u64) -> PathBuf {
     dir.join(format!("{number:012}.{SUFFIX}"))
 }
 
-/// The segments that there are files of.
+/// Returns the numbers of the segment files in `dir`.
 pub(super) fn numbers(dir: &Path) -> io::Result<BTreeSet<u64>> {
     let mut numbers = BTreeSet::new();
     for entry in fs::read_dir(dir)? {
@@ -156,8 +158,8 @@ pub(super) fn numbers(dir: &Path) -> io::Result<BTreeSet<u64>> {
     Ok(numbers)
 }
 
-/// A file of this size under the segment's name, durably. What a spare one holds stays in it: its records have numbers
-/// that are long past.
+/// Durably creates the file for segment `number`, `bytes` long. A reused spare file keeps its old contents. They cannot
+/// be mistaken for new records, because their checksums include old record numbers.
 fn make(dir: &Path, number: u64, bytes: u64, from: From) -> io::Result<File> {
     let path = path_of(dir, number);
     if let From::Spare(spare) = from {
@@ -174,14 +176,14 @@ fn make(dir: &Path, number: u64, bytes: u64, from: From) -> io::Result<File> {
         file.set_len(bytes)?;
     }
     let zeros_from = match from {
-        // Records of a cut write could pass for those that follow the next one.
+        // Clear the whole file. Records of the torn write could be mistaken for the continuation of the next write.
         From::Itself => 0,
         From::Nothing | From::Spare(_) => found.min(bytes),
     };
     match fill(&file, zeros_from, bytes) {
-        // A file that grows is slower, and takes what space there is.
+        // Continue with a file that grows on each write. That is slower, but uses whatever space is left.
         Err(error) if error.kind() == io::ErrorKind::StorageFull => {
-            tracing::warn!(%error, "a file of the log was not filled beforehand");
+            tracing::warn!(%error, "failed to preallocate a file of the log");
             file.set_len(zeros_from)?;
         }
         filled => filled?,
@@ -191,14 +193,15 @@ fn make(dir: &Path, number: u64, bytes: u64, from: From) -> io::Result<File> {
     Ok(file)
 }
 
-/// Writes again what is there between the two places: the kernel may take it for written although a sync has failed.
+/// Writes the bytes `from..to` again. After a failed sync, the kernel may consider them written although they are not
+/// on disk.
 pub(super) fn rewrite(file: &File, from: u64, to: u64) -> io::Result<()> {
     let mut bytes = vec![0; usize::try_from(to - from).map_err(io::Error::other)?];
     file.read_exact_at(&mut bytes, from)?;
     file.write_all_at(&bytes, from)
 }
 
-/// Overwrites the file with zeros from there on.
+/// Overwrites the file with zeros from offset `from` to its end.
 pub(super) fn clear(file: &File, from: u64) -> io::Result<()> {
     fill(file, from, file.metadata()?.len())
 }
@@ -230,7 +233,7 @@ mod tests {
             file.write_all_at(&[number as u8], 0).unwrap();
         }
         files.spares.add([1, 2]);
-        // The fifth was made ready before there was one to use again.
+        // The fifth file was prepared before a spare was available.
         files.take(5).unwrap();
         let file = files.take(6).unwrap();
         let mut byte = [0];

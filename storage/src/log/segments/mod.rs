@@ -1,12 +1,14 @@
-//! The log in files of its own: one write and one sync for all that waits.
+//! Stores the log in segment files, with one write and one sync for each batch of changes.
 //!
-//! Entries, votes, truncations and purges are records in the order in which they were made (see [`record`]), in
-//! segments of a fixed size (see [`files`]). The first record of a segment says what all earlier ones have led to, so
-//! that those whose entries are purged can go. What is written at once is valid as a whole or not at all.
+//! Entries, votes, truncations and purges are stored as records in the order in which they were made (see [`record`]),
+//! in segments of a fixed size (see [`files`]). The first record of a segment holds the log's state after all earlier
+//! segments, so segments whose entries are purged can be deleted. Each write is atomic: it is valid as a whole or not
+//! at all.
 //!
-//! At the start everything that is needed is read and checked ([`replay`]). Records end where no whole one follows. In
-//! the last segment that is a write which a crash has cut, and which nobody was promised; the mark (see [`super::mark`])
-//! knows better if it was not. In an earlier one, or where a segment is missing, it is damage.
+//! At startup, all needed segments are read and verified ([`replay`]). A segment's records end where no intact record
+//! follows. In the last segment, such an end is assumed to be a write that a crash tore and that was never
+//! acknowledged. The mark (see [`super::mark`]) detects if this is wrong. Missing records in an earlier segment, or a
+//! missing segment, are damage.
 
 mod files;
 mod record;
@@ -31,26 +33,26 @@ use super::queue::{Batch, Op, Recovered};
 use super::{LogId, LogOptions, LogState, Record};
 use crate::small_file;
 
-/// What readers and the writer share.
+/// The state that readers and the writer share.
 #[derive(Debug)]
 pub(super) struct Segments {
     dir: PathBuf,
     spares: Arc<Spares>,
     /// Held for look-ups only.
     shared: Mutex<Shared>,
-    /// Held as long as somebody reads or writes.
+    /// The log's file lock, held as long as a reader or the writer exists.
     _lock: Option<File>,
 }
 
 #[derive(Debug, Default)]
 struct Shared {
     runs: Runs,
-    /// Those that are needed.
+    /// The numbers of the segments that are still needed.
     numbers: BTreeSet<u64>,
 }
 
 impl Segments {
-    /// Goes on with the log that was read, or begins one.
+    /// Opens the replayed log for writing, or starts a new log if it has no segments.
     pub(super) fn start(
         dir: &Path,
         options: &LogOptions,
@@ -72,17 +74,17 @@ impl Segments {
         let mut files = Files::new(spares.clone());
         let tail = match tail {
             Some(tail) => {
-                // A record of them could pass for the one that follows the next write.
+                // Clear the leftover bytes. A record in them could be mistaken for the one that follows the next write.
                 if scraps {
                     files::clear(&tail.file, tail.offset)?;
                 }
-                // The last write may be in memory only. All before it were synced.
+                // The last write may exist only in the page cache. All earlier writes were synced.
                 files::rewrite(&tail.file, tail.last_write, tail.offset)?;
                 tail.file.sync_data()?;
                 files.expect(tail.segment + 1)?;
                 tail
             }
-            // The first write begins it.
+            // There is no segment yet. The first write begins one.
             None => Tail {
                 segment: 0,
                 file: files.take(1)?,
@@ -108,7 +110,7 @@ impl Segments {
         Ok((segments, writer, recovered))
     }
 
-    /// For reading alone: nothing is written.
+    /// Opens the replayed log read-only.
     pub(super) fn at_rest(dir: &Path, log: Replayed) -> (Self, Recovered) {
         let segments = Self {
             dir: dir.to_owned(),
@@ -122,25 +124,25 @@ impl Segments {
         (segments, log.recovered)
     }
 
-    /// Gives back files that are kept for later, where the disk fills up.
+    /// Deletes spare files if the disk is filling up.
     pub(super) fn reclaim(&self) {
         self.spares.trim();
     }
 
-    /// The id of an entry that should be there.
+    /// Returns the id of the entry at `index`, which must exist.
     pub(super) fn id_at(&self, index: u64) -> io::Result<LogId> {
         let records = self.read(index, index + 1, &mut Budget::new(0))?;
         let record = records.first().ok_or_else(|| self.damaged(index))?;
         Ok(record.id)
     }
 
-    /// The entries `from <= index < to`, all of which should be there, as far as the budget goes.
+    /// Returns the entries with `from <= index < to`, as far as the budget allows. All of them must exist.
     pub(super) fn read(&self, from: u64, to: u64, budget: &mut Budget) -> io::Result<Vec<Record>> {
         let mut records = Vec::new();
         let mut next = from;
         while next < to {
             let run = self.shared().runs.find(next).ok_or_else(|| self.damaged(next))?;
-            // Seldom read, so that none of them is kept open.
+            // Disk reads are rare, so the files are not kept open.
             let file = File::open(files::path_of(&self.dir, run.segment))?;
             let mut bytes = vec![0; usize::try_from(run.bytes).map_err(io::Error::other)?];
             file.read_exact_at(&mut bytes, run.offset)?;
@@ -148,7 +150,7 @@ impl Segments {
             let end = run.next.min(to);
             while next < end {
                 let (change, _) = reader.next().ok_or_else(|| self.damaged(next))?;
-                // Also votes lie between entries.
+                // Skip other records, such as votes, between the entries.
                 if let Change::Entry(record) = change
                     && record.id.index == next
                 {
@@ -163,7 +165,7 @@ impl Segments {
         Ok(records)
     }
 
-    /// The oldest one that there is a file of; none: the next.
+    /// Returns the number of the oldest needed segment, or `u64::MAX` if there is none.
     fn first_segment(&self) -> u64 {
         let shared = self.shared();
         shared.numbers.first().copied().unwrap_or(u64::MAX)
@@ -173,7 +175,7 @@ impl Segments {
         let dir = self.dir.display();
         io::Error::new(
             io::ErrorKind::InvalidData,
-            format!("the log in {dir} is damaged: entry {index} is missing or not whole"),
+            format!("the log in {dir} is damaged: entry {index} is missing or corrupt"),
         )
     }
 
@@ -182,25 +184,25 @@ impl Segments {
     }
 }
 
-/// Where the next write goes.
+/// The position of the next write.
 #[derive(Debug)]
 struct Tail {
-    /// 0: none has begun.
+    /// The number of the current segment. 0 if there is none yet.
     segment: u64,
     file: File,
-    /// Where the last write begins.
+    /// The offset at which the last write begins.
     last_write: u64,
     offset: u64,
     next_record: u64,
 }
 
-/// The writer's side.
+/// Appends batches to the segments.
 pub(super) struct Writer {
     segments: Arc<Segments>,
     files: Files,
     group: u32,
     tail: Tail,
-    /// After the last write.
+    /// The log's state after the last write.
     state: LogState,
     encoder: Encoder,
 }
@@ -211,7 +213,8 @@ impl Medium for Writer {
         let mut next_record = self.tail.next_record;
         let bytes: usize = changes.iter().map(Step::bytes).sum();
         let full = self.tail.offset.saturating_add(bytes as u64) > self.files.bytes_of(self.tail.segment);
-        // What is purged can go as soon as a segment has begun that says so.
+        // If the batch purges whole segments, begin a new segment. They can be released once its first record says that
+        // they are not needed.
         let first_needed = self.first_needed(batch);
         let begins = full || first_needed.is_some();
         let segment = self.tail.segment + u64::from(begins);
@@ -273,7 +276,7 @@ impl Medium for Writer {
 }
 
 impl Writer {
-    /// If the batch purges whole segments: the first one that is needed then.
+    /// Returns the first segment that is still needed after `batch`, or `None` if the batch purges no whole segment.
     fn first_needed(&self, batch: &Batch) -> Option<u64> {
         let upto = batch.ops.iter().rev().find_map(|op| match op {
             Op::Purge(upto) => Some(upto.index),
@@ -285,7 +288,7 @@ impl Writer {
         (*shared.numbers.first()? < needed).then_some(needed)
     }
 
-    /// The batch is on disk: readers may look for its entries there.
+    /// Records that `batch` is on disk, so that readers can find its entries there.
     fn written(&mut self, batch: &Batch, places: Vec<Place>, first_segment: Option<u64>) {
         let mut shared = self.segments.shared();
         if first_segment.is_some() {
@@ -320,14 +323,14 @@ impl Writer {
     }
 }
 
-/// Entries are not copied before they are encoded.
+/// A change to encode. Entries are borrowed to avoid copying them.
 enum Step<'a> {
     Entry(&'a Record),
     Other(Change),
 }
 
 impl Step<'_> {
-    /// About as much as it takes.
+    /// Returns the approximate encoded size.
     fn bytes(&self) -> usize {
         match self {
             Step::Entry(record) => record.cost_bytes(),

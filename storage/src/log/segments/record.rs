@@ -1,16 +1,16 @@
-//! The bytes of a segment: records, one behind the other.
+//! The format of a segment, which is a sequence of records:
 //!
 //! | bytes | |
 //! |---|---|
-//! | 4 | checksum (CRC-32C) of the record's number and all that follows |
+//! | 4 | checksum (CRC-32C) of the record's number and the rest of the record |
 //! | 4 | length of the body |
 //! | 1 | kind |
-//! | 1 | 1 if it is the last record of what was written at once |
+//! | 1 | 1 if it is the last record of a write |
 //! | … | body |
 //!
-//! Numbers are little-endian. A record's number is not written: it counts all records of this log, so old bytes in a
-//! file that is used again never pass for what follows. Only the first record of a segment is numbered by its file.
-//! Zeros, with which a new file is filled, are no record.
+//! Integers are little-endian. A record's number is not stored, only included in its checksum. It counts all records of
+//! this log, so old bytes in a reused file are never mistaken for the next record. As an exception, the first record of
+//! a segment uses the segment's number. The zeros that fill a new file are not a valid record.
 
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -20,10 +20,10 @@ use crate::log::{LogId, LogState, Record, Vote};
 
 const VERSION: u8 = 1;
 pub(super) const HEADER_BYTES: usize = 10;
-/// Of an entry's body, before its payload: term, leader, index.
+/// The size of an entry's body before its payload: term, leader, index.
 const ENTRY_BYTES: usize = 24;
 
-/// Tags are never reused.
+/// The kind of a record. Tags are never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 enum Tag {
@@ -35,7 +35,7 @@ enum Tag {
     Committed = 6,
 }
 
-/// The first record of each segment: all that earlier ones say beside their entries.
+/// The first record of each segment. It holds the log's state after all earlier segments, except for their entries.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub(super) struct Begin {
     pub(super) group: u32,
@@ -64,7 +64,7 @@ impl Begin {
 pub(super) enum Change {
     Entry(Record),
     Vote(Vote),
-    /// Entries from this index on are gone; what the last one is now.
+    /// Deletes the entries from index `from` on. `last` is the log's last id afterwards.
     Truncate {
         from: u64,
         last: Option<LogId>,
@@ -73,18 +73,18 @@ pub(super) enum Change {
     Committed(Option<LogId>),
 }
 
-/// Puts records into a buffer that is written at once.
+/// Encodes the records of one write into a buffer.
 #[derive(Debug, Default)]
 pub(super) struct Encoder {
     pub(super) bytes: Vec<u8>,
-    /// Where the last record begins, and its number.
+    /// The offset and number of the last record.
     last: Option<(usize, u64)>,
 }
 
 impl Encoder {
     pub(super) fn clear(&mut self) {
         self.bytes.clear();
-        // A large entry must not keep its buffer for ever.
+        // Do not keep the buffer of a large entry forever.
         self.bytes.shrink_to(1 << 20);
         self.last = None;
     }
@@ -133,7 +133,7 @@ impl Encoder {
         let at = self.bytes.len();
         self.bytes.extend([0; HEADER_BYTES]);
         body(&mut self.bytes);
-        let length = u32::try_from(self.bytes.len() - at - HEADER_BYTES).expect("no entry has 4 GiB");
+        let length = u32::try_from(self.bytes.len() - at - HEADER_BYTES).expect("an entry is below 4 GiB");
         self.bytes[at + 4..at + 8].copy_from_slice(&length.to_le_bytes());
         self.bytes[at + 8] = tag as u8;
         self.last = Some((at, number));
@@ -149,12 +149,12 @@ fn checksum(number: u64, rest: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&number.to_le_bytes()), rest)
 }
 
-/// Reads records that follow each other.
+/// Reads consecutive records.
 #[derive(Debug, Clone)]
 pub(super) struct Reader<'a> {
     bytes: &'a [u8],
     pub(super) at: usize,
-    /// Of the next record.
+    /// The number of the next record.
     pub(super) number: u64,
 }
 
@@ -163,7 +163,8 @@ impl<'a> Reader<'a> {
         Self { bytes, at: 0, number }
     }
 
-    /// The first record of segment `number`, if that is one. What follows it is read next.
+    /// Reads the first record of segment `number`, and returns it with a reader for the following records. `None` if it
+    /// is not a valid `Begin` record.
     pub(super) fn begin(bytes: &'a [u8], number: u64) -> Option<(Begin, Self)> {
         let mut reader = Self::new(bytes, number);
         let (tag, _, body) = reader.next_raw()?;
@@ -173,7 +174,7 @@ impl<'a> Reader<'a> {
         Some((begin, reader))
     }
 
-    /// The next change, and whether a write ends with it. None where there is no whole record.
+    /// Returns the next change, and whether it is the last record of a write. `None` if no intact record follows.
     pub(super) fn next(&mut self) -> Option<(Change, bool)> {
         let before = (self.at, self.number);
         let (tag, last, body) = self.next_raw()?;
@@ -271,10 +272,10 @@ mod tests {
             found.into_iter().map(|(change, _)| change).collect::<Vec<_>>(),
             changes()
         );
-        assert_eq!(read(&bytes, 8), [], "bytes of an earlier use");
+        assert_eq!(read(&bytes, 8), [], "stale bytes in a reused file are not records");
     }
 
-    /// What older programs have written must stay readable: these bytes never change.
+    /// Data written by older builds must stay readable, so these bytes must never change.
     #[test]
     fn golden_bytes() {
         let hex = |bytes: &[u8]| bytes.iter().map(|b| format!("{b:02x}")).collect::<String>();

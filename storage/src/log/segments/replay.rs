@@ -1,4 +1,4 @@
-//! What the segments say, read from the first one that is needed to the end. Changes nothing.
+//! Reconstructs the log by reading its segments, from the first needed one to the end. Changes nothing on disk.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -18,13 +18,14 @@ pub(in crate::log) struct Replayed {
     pub(in crate::log) recovered: Recovered,
     pub(super) runs: Runs,
     pub(super) numbers: BTreeSet<u64>,
-    /// None: no segment has begun.
+    /// `None` if no segment has been written yet.
     pub(super) tail: Option<Tail>,
-    /// Behind the tail there are bytes of a write that a crash has cut, or of an earlier use of the file.
+    /// Whether non-zero bytes follow the tail, left by a torn write or by an earlier use of the file.
     pub(super) scraps: bool,
     /// Segments whose files can be used again.
     pub(super) unused: Vec<u64>,
-    /// What follows the end although nothing should: the disk has lost what was between them.
+    /// A description of segments that exist beyond the readable end of the log. If set, the disk has lost the data in
+    /// between.
     pub(in crate::log) beyond: Option<String>,
 }
 
@@ -33,7 +34,8 @@ pub(in crate::log) fn replay(dir: &Path, options: &LogOptions) -> Result<Replaye
     replay_showing(dir, options, &mut |_| {})
 }
 
-/// The same, and shows each entry that is read, also those that were cut off later: then others follow with their indexes.
+/// Like `replay`, but calls `show` for each entry read. This includes entries that were truncated later, whose indexes
+/// then appear again.
 pub(in crate::log) fn replay_showing(
     dir: &Path,
     options: &LogOptions,
@@ -64,8 +66,8 @@ pub(in crate::log) fn replay_showing(
     Ok(log.end(unused.collect(), beyond))
 }
 
-/// What a damaged log says to somebody who has the entries below `needed`: it is read from the last segment before which
-/// he lacks nothing, up to the next damage. None: there is no such segment.
+/// Reads a damaged log for a caller that already has the entries below index `needed`. Starts at the newest segment
+/// that is preceded only by such entries, and stops at the next damage. Returns `None` if there is no such segment.
 pub(in crate::log) fn replay_behind(
     dir: &Path,
     options: &LogOptions,
@@ -73,7 +75,7 @@ pub(in crate::log) fn replay_behind(
     show: &mut dyn FnMut(&Record),
 ) -> Option<Replayed> {
     let numbers = files::numbers(dir).ok()?;
-    // What the disk cannot read is as good as damaged.
+    // Treat an unreadable segment as damaged.
     let mut newest_first = numbers
         .iter()
         .rev()
@@ -88,15 +90,15 @@ pub(in crate::log) fn replay_behind(
     Some(log.end(Vec::new(), beyond))
 }
 
-/// How a segment begins. None if nothing was written into it: files are made ready before they are needed, and a crash may
-/// have cut the first write.
+/// Returns the first record of a segment, or `None` if the segment has no complete write. That is normal: files are
+/// prepared before they are needed, and a crash may have torn the first write.
 fn begin_of(dir: &Path, number: u64) -> io::Result<Option<Begin>> {
     let bytes = std::fs::read(files::path_of(dir, number))?;
     let begun = Reader::begin(&bytes, number);
     Ok(begun.and_then(|(begin, reader)| ends(reader).then_some(begin)))
 }
 
-/// Whether a write ends there.
+/// Returns whether `reader` reaches the end of a complete write.
 fn ends(mut reader: Reader<'_>) -> bool {
     while let Some((_, end)) = reader.next() {
         if end {
@@ -106,7 +108,7 @@ fn ends(mut reader: Reader<'_>) -> bool {
     false
 }
 
-/// The log so far.
+/// The log as replayed so far.
 struct Log<'a> {
     show: &'a mut dyn FnMut(&Record),
     group: u32,
@@ -137,7 +139,8 @@ impl<'a> Log<'a> {
         }
     }
 
-    /// Reads these, one after the other. In words what follows the end although nothing should.
+    /// Reads the `wanted` segments in order. If one is missing or does not continue the log, returns a description of
+    /// it and the segments after it.
     fn segments(
         &mut self,
         dir: &Path,
@@ -158,7 +161,7 @@ impl<'a> Log<'a> {
         Ok(None)
     }
 
-    /// Reads a segment. In words why it cannot be the next one.
+    /// Reads one segment. The inner error says why it does not continue the log.
     fn segment(&mut self, dir: &Path, number: u64, is_first: bool) -> io::Result<Result<(), String>> {
         let path = files::path_of(dir, number);
         let bytes = std::fs::read(&path)?;
@@ -166,7 +169,7 @@ impl<'a> Log<'a> {
             return Ok(Err("its beginning is damaged".to_owned()));
         };
         if begin.group != self.group {
-            return Ok(Err(format!("it is of group {}", begin.group)));
+            return Ok(Err(format!("it belongs to group {}", begin.group)));
         }
         if is_first {
             self.begin(&begin);
@@ -177,10 +180,10 @@ impl<'a> Log<'a> {
         {
             return Ok(Err("records before it are missing or damaged".to_owned()));
         }
-        // A write is valid as a whole.
+        // Apply the records of a write only once its last record has been read.
         let mut write = Vec::new();
         let mut whole = reader.clone();
-        // The first one begins with the segment.
+        // The first write begins at offset 0.
         let (mut last_write, mut next_write) = (0, 0);
         loop {
             let (offset, record) = (reader.at as u64, reader.number);
@@ -261,7 +264,7 @@ impl<'a> Log<'a> {
         Ok(())
     }
 
-    /// Nothing may be missing behind what was purged.
+    /// Fails if entries are missing between the last purged entry and the first stored one.
     fn check(&self) -> Result<(), String> {
         match self.state.purged {
             Some(purged) if self.first < self.next && self.first != purged.index + 1 => {
@@ -277,7 +280,7 @@ impl<'a> Log<'a> {
         for run in self.runs.iter() {
             let (from, to) = (run.first.max(self.first), run.next.min(cached));
             if from < to {
-                // What a record takes and what it counts for differ by its header.
+                // A record's cost differs from its size on disk by a constant.
                 let each = run.bytes / (run.next - run.first) + COST_DIFFERENCE;
                 uncached.push((to, each * (to - from)));
             }
@@ -300,5 +303,5 @@ impl<'a> Log<'a> {
     }
 }
 
-/// Of [`crate::log::Record::cost_bytes`] and the bytes of a record on disk.
+/// The difference between [`crate::log::Record::cost_bytes`] and the size of a record on disk.
 const COST_DIFFERENCE: u64 = 64 - (HEADER_BYTES as u64 + 24);

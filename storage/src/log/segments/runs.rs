@@ -1,25 +1,26 @@
-//! Where entries lie: not kept for each, but for runs of entries that were written one after the other. Entries of a run
-//! are read together. Some 48 bytes are kept for each run, which is 8,192 of them for a log of 512 MiB.
+//! The index from log entries to their positions in the segments. It has one item per run of consecutively written
+//! entries, not per entry, and a run is read from disk as a whole. A run takes about 48 bytes of memory, and a log of
+//! 512 MiB has 8,192 runs.
 
 use std::collections::VecDeque;
 
-/// A run ends after so many bytes, and with its segment.
+/// The size at which a run ends. A run also ends with its segment.
 const RUN_BYTES: u64 = 64 << 10;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Run {
-    /// The entries `first <= index < next`. Behind them there may be others, which were truncated.
+    /// The run holds the entries `first <= index < next`. Truncated entries may follow them on disk.
     pub(super) first: u64,
     pub(super) next: u64,
     pub(super) segment: u64,
-    /// Of the first record in the segment's file, and its number.
+    /// The offset of the run's first record in the segment file. `record` is that record's number.
     pub(super) offset: u64,
     pub(super) record: u64,
-    /// Up to the end of the last record.
+    /// The length from `offset` to the end of the last record.
     pub(super) bytes: u64,
 }
 
-/// A record of an entry, as it was written.
+/// The position and size of one entry's record on disk.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
     pub(super) index: u64,
@@ -29,11 +30,11 @@ pub(super) struct Place {
     pub(super) bytes: u64,
 }
 
-/// Consecutive entries, in the order of their indexes.
+/// The runs of all entries, in index order.
 #[derive(Debug, Default)]
 pub(super) struct Runs {
     runs: VecDeque<Run>,
-    /// The last run can grow.
+    /// Whether the last run can still grow.
     open: bool,
 }
 
@@ -71,14 +72,14 @@ impl Runs {
         self.open = false;
     }
 
-    /// Drops the runs that have no entry from index `first` on.
+    /// Drops the runs whose entries are all below index `first`.
     pub(super) fn purge(&mut self, first: u64) {
         while self.runs.front().is_some_and(|run| run.next <= first) {
             self.runs.pop_front();
         }
     }
 
-    /// The run with this entry.
+    /// Returns the run that contains the entry at `index`.
     pub(super) fn find(&self, index: u64) -> Option<Run> {
         let behind = self.runs.partition_point(|run| run.next <= index);
         self.runs.get(behind).copied().filter(|run| run.first <= index)

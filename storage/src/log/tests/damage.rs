@@ -1,4 +1,4 @@
-//! What only a log on a disk can meet: being closed, damaged, cut, and opened twice. In format 1.
+//! Tests a format 1 log on disk when it is closed, damaged, truncated or opened twice.
 
 use std::fs;
 use std::io;
@@ -15,7 +15,7 @@ use super::suite::{
 use crate::error::OpenError;
 use crate::log::{DiskLog, LogOptions, LogState, LogStore, OnSync, Record};
 
-/// Files of the log's directory whose names end so.
+/// Returns the files in the log's directory that have this extension.
 fn files(dir: &Path, extension: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir.join("log"))
         .unwrap()
@@ -49,7 +49,7 @@ fn cut(path: &Path, bytes: u64) {
         .unwrap();
 }
 
-/// A closed log with entries 0..20, each written alone, and a vote in term 3.
+/// Returns a closed log with entries 0..20, each written separately, and a vote in term 3.
 fn closed_log() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path()).unwrap();
@@ -59,7 +59,7 @@ fn closed_log() -> tempfile::TempDir {
 }
 
 fn assert_lost(dir: &Path) {
-    // Looking again does not make it better.
+    // A second attempt must fail too.
     for _ in 0..2 {
         match open(dir).err() {
             Some(error @ OpenError::LostAcknowledgedData { .. }) => {
@@ -112,7 +112,7 @@ fn a_missing_directory_is_a_loss() {
     assert_lost(dir.path());
 }
 
-/// What is left must not be cleaned away: it may be all that a person can still read.
+/// The remaining files must not be deleted, because they may be all that an operator can still recover.
 #[test]
 fn a_missing_current_file_is_a_loss_that_is_not_made_worse() {
     let dir = closed_log();
@@ -155,12 +155,12 @@ fn a_lost_vote_is_a_loss() {
     cut(&wal, fs::metadata(&wal).unwrap().len() - 1);
     let error = open(dir.path()).err().expect("refused").to_string();
     assert!(
-        error.contains("and vote 4-1 was on disk") && error.contains("and vote 3-1 is found"),
+        error.contains("and vote 4-1 was on disk") && error.contains("and vote 3-1 was found"),
         "{error}"
     );
 }
 
-/// A torn tail: what was written, but never confirmed, ends somewhere.
+/// A torn tail, which was written but never acknowledged, is cut off.
 #[test]
 fn damage_above_the_mark_is_cut() {
     for (name, damage) in [
@@ -204,7 +204,7 @@ fn a_truncation_lowers_the_mark_legitimately() {
     assert_eq!(open(dir.path()).unwrap().state().last, Some(id(3, 4)));
 }
 
-/// The mark is lowered first: dying between the two must not look like a loss.
+/// The mark is lowered before the truncation. A crash between the two must not be reported as data loss.
 #[test]
 fn a_crash_between_mark_and_truncation_is_no_loss() {
     let dir = closed_log();
@@ -233,7 +233,7 @@ fn a_damaged_mark_is_refused() {
     assert!(matches!(open(dir.path()), Err(OpenError::Corrupt { .. })));
 }
 
-/// Opening a log writes it into tables; what is damaged there is noticed when it is read.
+/// Reopening the log flushes its entries into tables. Damage to a table is detected when it is read.
 #[test]
 fn a_flipped_bit_in_a_table_is_never_a_wrong_answer() {
     let dir = closed_log();
@@ -309,7 +309,7 @@ fn many_appends_share_few_syncs() {
     assert!(stats.disk_bytes > 2000 * 30 && stats.sync_nanos > 0);
 }
 
-/// What is not read at the start is estimated, well enough to purge by.
+/// The size of entries that are not read at startup is estimated, accurately enough for purging.
 #[test]
 fn a_log_knows_after_a_restart_what_it_weighs() {
     let dir = tempfile::tempdir().unwrap();
@@ -344,7 +344,7 @@ fn a_log_knows_after_a_restart_what_it_weighs() {
     }
 }
 
-/// Purged space comes back, also when it lay in many files.
+/// A purge frees disk space, even if the entries were spread over many files.
 #[test]
 fn a_purged_log_takes_little_space() {
     let dir = tempfile::tempdir().unwrap();
@@ -366,7 +366,7 @@ fn a_purged_log_takes_little_space() {
     assert!(log.stats().disk_bytes >= 1000 * (8 << 10));
     wait(|done| log.purge(id(1, 989), done)).unwrap();
     assert_eq!(all(&log), ids(1, 990..1000));
-    // RocksDB removes files in the background. What stays are a few that it has just written.
+    // RocksDB deletes files in the background. Only a few recently written ones remain.
     let deadline = Instant::now() + Duration::from_secs(20);
     while log.stats().disk_bytes > 4_000_000 {
         assert!(Instant::now() < deadline, "{} bytes are left", log.stats().disk_bytes);

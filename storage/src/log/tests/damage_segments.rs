@@ -1,4 +1,4 @@
-//! The same as in `damage`, for a log in segments.
+//! Tests a segmented log on disk when it is closed, damaged, truncated or opened twice.
 
 use std::fs;
 use std::io;
@@ -18,7 +18,7 @@ fn segments(dir: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// The last one with records, and where they end.
+/// Returns the last segment that has records, and the offset at which they end.
 fn tail(dir: &Path) -> (PathBuf, usize) {
     let mut newest_first = segments(dir).into_iter().rev().filter_map(|path| {
         let bytes = fs::read(&path).unwrap();
@@ -41,7 +41,7 @@ fn clear(path: &Path, from: usize) {
     fs::write(path, bytes).unwrap();
 }
 
-/// A closed log with entries 0..40 in several segments, each written alone, and a vote in term 3.
+/// Returns a closed log with entries 0..40 in several segments, each entry written separately, and a vote in term 3.
 fn closed_log() -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     let log = open(dir.path()).unwrap();
@@ -53,7 +53,7 @@ fn closed_log() -> tempfile::TempDir {
 }
 
 fn assert_lost(dir: &Path, what: &str) {
-    // Looking again does not make it better.
+    // A second attempt must fail too.
     for _ in 0..2 {
         match open(dir).err() {
             Some(error @ OpenError::LostAcknowledgedData { .. }) => {
@@ -115,7 +115,7 @@ fn a_missing_segment_is_a_loss() {
     assert_lost(dir.path(), "the directory");
 }
 
-/// A write that a crash has cut was never confirmed.
+/// A write that a crash tore was never acknowledged, so dropping it is not data loss.
 #[test]
 fn a_cut_write_above_the_mark_is_dropped_whole() {
     let dir = closed_log();
@@ -134,7 +134,7 @@ fn a_cut_write_above_the_mark_is_dropped_whole() {
         copy_tree(dir.path(), copy.path());
         let log = open(copy.path()).unwrap();
         assert_eq!(all(&log), ids(3, 0..42), "cut at {at}");
-        // What is left of the old write must not become part of the new log.
+        // The remains of the torn write must not become part of the new log.
         append(&log, vec![record(4, 42)]).unwrap();
         drop(log);
         let log = open(copy.path()).unwrap();
@@ -142,8 +142,8 @@ fn a_cut_write_above_the_mark_is_dropped_whole() {
     }
 }
 
-/// The disk may have written a later part of a write and not an earlier one. What replaces the earlier one may end just
-/// where the later one begins.
+/// The disk may have stored a later part of a write but not an earlier one. The write that replaces the earlier part
+/// may end exactly where the later part begins.
 #[test]
 fn the_rest_of_a_cut_write_never_comes_back() {
     let dir = tempfile::tempdir().unwrap();
@@ -157,14 +157,14 @@ fn the_rest_of_a_cut_write_never_comes_back() {
     flip_bit(&path, end + 20);
     let log = open(dir.path()).unwrap();
     assert_eq!(all(&log), ids(1, 0..2));
-    // As long as the entry that was cut.
+    // This entry has the same length as the damaged one.
     append(&log, vec![record(2, 2)]).unwrap();
     drop(log);
     let log = open(dir.path()).unwrap();
     assert_eq!(all(&log), [ids(1, 0..2), ids(2, 2..3)].concat());
 }
 
-/// The same where the cut write had begun a segment: its file is made ready again, with nothing of it.
+/// If the torn write was the first of a segment, the segment's file is prepared again and cleared completely.
 #[test]
 fn the_rest_of_a_segment_s_first_write_never_comes_back() {
     let dir = tempfile::tempdir().unwrap();
@@ -182,7 +182,7 @@ fn the_rest_of_a_segment_s_first_write_never_comes_back() {
     assert_eq!(all(&log), ids(1, 0..10));
     drop(log);
     let bytes = fs::read(&path).unwrap();
-    assert!(bytes.iter().all(|byte| *byte == 0), "it is ready, and empty");
+    assert!(bytes.iter().all(|byte| *byte == 0), "the file was cleared");
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn large(index: u64) -> Record {
     }
 }
 
-/// Purged files are used again, so that the log takes no more than at its largest.
+/// Purged files are reused, so the log's disk usage does not grow beyond its peak.
 #[test]
 fn a_purged_log_takes_no_more_space_as_it_goes_on() {
     let dir = tempfile::tempdir().unwrap();
@@ -267,7 +267,7 @@ fn damage_that_is_found_later_is_never_a_wrong_answer() {
     assert_eq!(error.kind(), io::ErrorKind::InvalidData, "{error}");
 }
 
-/// As the crash of a conversion leaves it, at each of its steps.
+/// Recreates the files that a crash leaves at each step of a conversion.
 #[test]
 fn an_interrupted_conversion_is_begun_anew() {
     let dir = tempfile::tempdir().unwrap();

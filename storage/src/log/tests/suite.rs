@@ -1,5 +1,5 @@
-//! What every log store does, tried on all: scenarios, and random sequences that must leave a disk and its twin in memory
-//! alike.
+//! Tests that run against every log store: fixed scenarios, and random sequences after which the disk log and the
+//! memory log must be equal.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -37,10 +37,10 @@ pub(crate) fn vote(term: u64) -> Vote {
     }
 }
 
-/// Makes a change and waits for its end.
+/// Makes a change and waits for its result.
 pub(crate) fn wait(change: impl FnOnce(Done)) -> io::Result<()> {
     let (to, from) = channel();
-    change(Box::new(move |result| to.send(result).expect("the test listens")));
+    change(Box::new(move |result| to.send(result).expect("the receiver is alive")));
     from.recv().expect("each change is answered")
 }
 
@@ -64,8 +64,8 @@ pub(crate) fn no_failure() -> FatalHook {
     Arc::new(|reason| panic!("the disk has failed: {reason}"))
 }
 
-/// Copies files as they are, as a killed process leaves them: all of one moment. A database that is still
-/// open removes files in the background, so a copy during which something changed is begun anew.
+/// Copies a directory as of one moment, as a killed process would leave it. An open database deletes files in the
+/// background, so the copy starts over if anything changed meanwhile.
 pub(crate) fn copy_tree(from: &Path, to: &Path) {
     let deadline = Instant::now() + Duration::from_secs(20);
     loop {
@@ -74,7 +74,7 @@ pub(crate) fn copy_tree(from: &Path, to: &Path) {
         if copied.is_ok() && before.is_ok() && files_below(from).ok() == before.ok() {
             return;
         }
-        assert!(Instant::now() < deadline, "{} never rests: {copied:?}", from.display());
+        assert!(Instant::now() < deadline, "{} keeps changing: {copied:?}", from.display());
         fs::remove_dir_all(to).unwrap();
     }
 }
@@ -92,7 +92,7 @@ fn try_copy_tree(from: &Path, to: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Paths and sizes.
+/// Returns the paths and sizes of all files below `dir`.
 fn files_below(dir: &Path) -> io::Result<BTreeMap<PathBuf, u64>> {
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(dir)? {
@@ -106,7 +106,7 @@ fn files_below(dir: &Path) -> io::Result<BTreeMap<PathBuf, u64>> {
     Ok(files)
 }
 
-/// A cache and files of a few entries, so that most reads go to the disk.
+/// Returns options with a cache and segments of only a few entries, so that most reads hit the disk.
 pub(crate) fn small() -> LogOptions {
     LogOptions {
         cache_bytes_max: 300,
@@ -130,7 +130,7 @@ pub(crate) fn open_format_1(dir: &Path) -> Result<DiskLog, OpenError> {
     DiskLog::open(&dir.join("log"), small_format_1(), no_failure())
 }
 
-// Scenarios for all.
+// Scenarios for all stores.
 
 fn an_empty_log_is_empty(log: impl LogStore) {
     assert_eq!(log.state(), LogState::default());
@@ -157,7 +157,7 @@ fn a_budget_gives_less_but_never_nothing(log: impl LogStore) {
     assert_eq!(log.read(20, 30, 0).unwrap(), []);
 }
 
-/// Openraft's first entry need not be 0 after a snapshot, nor in its own storage tests.
+/// openraft's first entry may have an index above 0, after a snapshot and in its own storage tests.
 fn an_empty_log_may_begin_anywhere(log: impl LogStore) {
     append(&log, records(1, 7..9)).unwrap();
     assert_eq!(all(&log), ids(1, 7..9));
@@ -199,11 +199,11 @@ fn a_truncation_takes_back_what_was_flushed(log: impl LogStore) {
     wait(|done| log.truncate_after(Some(25), done)).unwrap();
     wait(|done| log.truncate_after(Some(19), done)).unwrap();
     assert_eq!(log.state().last, Some(id(1, 19)));
-    // Below the small cache: the last id must be looked up.
+    // The new last entry is not in the small cache, so its id must be read from disk.
     let (to, from) = channel();
     log.truncate_after(
         Some(4),
-        Box::new(move |result| to.send(result).expect("the test listens")),
+        Box::new(move |result| to.send(result).expect("the receiver is alive")),
     );
     assert_eq!(log.state().last, Some(id(1, 4)), "visible at once");
     assert_eq!(*log.flushed().borrow(), Some(id(1, 4)));
@@ -231,7 +231,7 @@ fn a_purge_leaves_its_mark(log: impl LogStore) {
     assert_eq!(all(&log), ids(2, 5..6));
 }
 
-/// After a snapshot was installed, the log goes on behind it.
+/// After a snapshot is installed, the log continues after the snapshot's last index.
 fn a_purge_may_go_beyond_the_end(log: impl LogStore) {
     append(&log, records(1, 0..3)).unwrap();
     wait(|done| log.purge(id(4, 10), done)).unwrap();
@@ -246,7 +246,7 @@ fn a_purge_may_go_beyond_the_end(log: impl LogStore) {
     assert_eq!(all(&log), ids(4, 11..13));
 }
 
-/// Entries of 100 KiB.
+/// Returns entries of 100 KiB.
 fn large(term: u64, indexes: std::ops::Range<u64>) -> Vec<Record> {
     let payload = Bytes::from(vec![7; (100 << 10) - 64]);
     let entry = |index| Record {
@@ -258,7 +258,7 @@ fn large(term: u64, indexes: std::ops::Range<u64>) -> Vec<Record> {
 
 fn a_log_can_be_kept_to_a_size(log: impl LogStore) {
     const ENTRY_BYTES: u64 = 100 << 10;
-    // As much as a store may know only coarsely.
+    // The error that a store's size estimate may have.
     const SLACK: u64 = (1 << 20) + 2 * ENTRY_BYTES;
     assert_eq!(log.index_to_keep_bytes(0), None);
     (0..20).for_each(|n| append(&log, large(1, 5 * n..5 * n + 5)).unwrap());
@@ -352,19 +352,19 @@ on_all!(
     answers_come_in_order,
 );
 
-// The twins, held against each other.
+// Comparison of the disk log with the memory log.
 
 #[derive(Debug, Clone)]
 enum Step {
-    /// A number of entries of a payload size, by a leader of a term not below the last.
+    /// Appends `entries` entries, in the current term or a new one.
     Append {
         entries: u64,
         payload_bytes: usize,
         term_up: bool,
     },
-    /// How many of the last entries go.
+    /// Removes this many entries from the end.
     Truncate(u64),
-    /// How far above the purged ones (and perhaps beyond the end).
+    /// Purges this many more entries, possibly beyond the end.
     Purge(u64),
     Vote,
     Commit,
@@ -373,7 +373,7 @@ enum Step {
         length: u64,
         bytes_max: usize,
     },
-    /// Close and open; or open a copy of the files as they are, as after kill -9.
+    /// Reopens a copy of the files, either after a clean close or as after kill -9.
     Reopen {
         cleanly: bool,
     },
@@ -436,7 +436,7 @@ impl Twins {
                 append(&self.memory, entries).unwrap();
             }
             Step::Truncate(count) => {
-                // What is committed is never truncated (Raft, section 5.4), and neither store cares.
+                // Committed entries are never truncated (Raft, section 5.4). Neither store checks this.
                 let last = next.checked_sub(count + 1).max(state.committed.map(|id| id.index));
                 wait(|done| self.disk.truncate_after(last, done)).unwrap();
                 wait(|done| self.memory.truncate_after(last, done)).unwrap();
@@ -487,7 +487,7 @@ impl Twins {
     }
 
     fn reopen(&mut self, cleanly: bool) {
-        // What travels unsynced is only certain to arrive with a later change.
+        // `committed` is only certain to be on disk after a later change.
         append(&self.disk, vec![]).unwrap();
         wait(|done| self.disk.save_vote(vote(self.term), done)).unwrap();
         wait(|done| self.memory.save_vote(vote(self.term), done)).unwrap();
@@ -519,7 +519,7 @@ proptest! {
         steps.iter().for_each(|step| twins.play(step));
     }
 
-    /// Each time that it is opened, the log may be of the other format, until it is converted.
+    /// A log that starts in format 1 still equals the memory log after its conversion.
     #[test]
     fn a_converted_log_is_the_same(steps in prop::collection::vec(step(), 1..40), rest in prop::collection::vec(step(), 1..20)) {
         let mut twins = Twins::new(open_format_1);
@@ -530,7 +530,7 @@ proptest! {
     }
 }
 
-// The memory twin's crash.
+// Crashes of the memory log.
 
 #[test]
 fn a_crash_of_the_memory_log_forgets_what_was_not_flushed() {
@@ -549,7 +549,7 @@ fn a_crash_of_the_memory_log_forgets_what_was_not_flushed() {
     assert_eq!(
         *log.flushed().borrow(),
         Some(id(1, 2)),
-        "what is durable but cut does not count"
+        "truncated entries do not count as flushed"
     );
     log.append(records(2, 3..9), count());
     log.save_vote(vote(2), count());
@@ -565,7 +565,7 @@ fn a_crash_of_the_memory_log_forgets_what_was_not_flushed() {
         }
     );
     assert_eq!(*after.flushed().borrow(), Some(id(1, 4)));
-    assert_eq!(*told.lock().unwrap(), 2, "nobody is told of what a crash took");
+    assert_eq!(*told.lock().unwrap(), 2, "changes lost in a crash are not acknowledged");
     log.append(records(2, 9..10), Box::new(|result| assert!(result.is_err())));
     after.append(records(3, 5..6), count());
     assert_eq!(*told.lock().unwrap(), 2, "a manual log stays manual");

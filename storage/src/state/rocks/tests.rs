@@ -1,4 +1,4 @@
-//! What a crash, compactions and checkpoints leave of the state.
+//! Tests the on-disk state across crashes, compactions and checkpoints.
 
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ fn open(dir: &Path) -> Result<RocksState, OpenError> {
     RocksState::open(dir, StateOptions::default(), no_failure())
 }
 
-/// What a process leaves that is killed: the files as they are, and nothing of what is in its memory.
+/// Returns a copy of the files as a killed process would leave them, without anything that was only in memory.
 fn killed(dir: &Path) -> tempfile::TempDir {
     let left = tempfile::tempdir().unwrap();
     copy_tree(dir, left.path());
@@ -41,7 +41,7 @@ fn a_crash_leaves_what_was_synced() {
     );
 }
 
-/// Memtables that were full are tables, without anybody having asked for it, and nothing is missing in between.
+/// Full memtables are flushed without an explicit sync, and the surviving writes have no gaps.
 #[test]
 fn a_crash_leaves_what_the_state_was_after_some_write() {
     const ROWS: u64 = 400;
@@ -69,7 +69,7 @@ fn a_crash_leaves_what_the_state_was_after_some_write() {
     assert!(found.last() > Some(&0), "nothing ever became a table: {found:?}");
 }
 
-/// Else each row would be written twice, and a crash could leave more than one thinks.
+/// With a write-ahead log, each row would be written twice, and more writes than expected could survive a crash.
 #[test]
 fn rocksdb_keeps_no_log() {
     let dir = tempfile::tempdir().unwrap();
@@ -101,7 +101,8 @@ fn whoever_reads_or_writes_makes_compactions_rest() {
     assert!(in_use(&state));
 }
 
-/// RocksDB shows each row to the filter that paces a compaction, and would drop what that does not keep.
+/// RocksDB passes each row to the filter that throttles compactions, and would drop any row that the filter does not
+/// keep.
 #[test]
 fn paced_compactions_keep_every_row() {
     const ROWS: u64 = 4_000;
@@ -150,7 +151,7 @@ fn paced_compactions_keep_every_row() {
     assert!(options.contains("periodic_compaction_seconds=0"), "{options}");
 }
 
-/// Apply remembers what it needs itself, and would push out what readers come back for.
+/// Apply has its own cache, so its reads must not evict the rows that readers need.
 #[test]
 fn readers_rows_are_remembered_and_those_of_apply_are_not() {
     let dir = tempfile::tempdir().unwrap();
@@ -164,7 +165,7 @@ fn readers_rows_are_remembered_and_those_of_apply_are_not() {
     assert!(remembered() > 9 * 1500, "{}", remembered());
 }
 
-/// A checkpoint leaves out the bytes of tables that it shares with the state when it is made durable, and no others.
+/// When a checkpoint is synced, only the tables that it shares with the state are skipped.
 #[test]
 fn only_tables_in_use_are_taken_for_durable() {
     let dir = tempfile::tempdir().unwrap();
@@ -184,7 +185,7 @@ fn only_tables_in_use_are_taken_for_durable() {
     assert_eq!(durable, ["2.sst", "3.sst"]);
 }
 
-/// Whatever lies in memory and whatever does not: a reader finds the same, once and in order.
+/// A reader gets the same rows, once each and in order, regardless of which blocks are cached.
 #[test]
 fn rows_in_memory_and_on_the_disk_are_read_as_one() {
     const ROWS: u64 = 3_000;
@@ -198,7 +199,7 @@ fn rows_in_memory_and_on_the_disk_are_read_as_one() {
             ..StateOptions::default()
         };
         let state = RocksState::open(dir.path(), small, no_failure()).unwrap();
-        // Neighbours in different tables, some of them written again, deleted, or deleted with all around them.
+        // Spread neighbouring keys over different tables. Overwrite some, delete some, and delete some as a range.
         for (pass, step) in [1, 3, 2, 5].into_iter().enumerate() {
             for number in (0..ROWS).step_by(step) {
                 state
@@ -222,7 +223,7 @@ fn rows_in_memory_and_on_the_disk_are_read_as_one() {
     let pairs: Vec<_> = pairs.collect();
     for warm in [0, 1, 7, 40, 400] {
         for reverse in [false, true] {
-            // Nothing is in the cache of a state that was just opened but what is read here.
+            // The cache of a newly opened state holds only the blocks that are read here.
             let state = open(dir.path()).unwrap();
             state.read_once(|view| {
                 for number in (0..warm).map(|number| number * 7919 % ROWS) {
@@ -242,13 +243,13 @@ fn rows_in_memory_and_on_the_disk_are_read_as_one() {
     }
 }
 
-/// On a runtime with one thread: what is in memory leaves that thread alone, and for the disk another one is made.
+/// On a runtime with one worker, reads from memory start no extra thread, and reads from disk start one.
 #[test]
 fn only_what_touches_the_disk_is_read_aside() {
     let dir = tempfile::tempdir().unwrap();
     let state = open(dir.path()).unwrap();
     (1..=99).for_each(|number| state.write(vec![row(number)], &applied(number)).unwrap());
-    // Those that a runtime of one thread has made besides, for one reader.
+    // Returns the number of extra threads that a runtime with one worker starts for one reader.
     let threads = |state: &RocksState, reader: fn(&dyn View)| {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
@@ -274,7 +275,7 @@ fn only_what_touches_the_disk_is_read_aside() {
     assert_eq!(
         threads(&state, get),
         1,
-        "but for its first block, a table that was just opened is on the disk"
+        "only the first block of a newly opened table is cached"
     );
     drop(state);
     let state = open(dir.path()).unwrap();
