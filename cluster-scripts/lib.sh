@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Shared by the scripts of this folder: where the repository and its build lie, and how a step is
-# timed. Sourced, never run.
+# Shared code for the scripts in this folder: paths, error handling, timed steps and builds. Source this file; do not
+# run it.
 
 repo=$(cd -- "$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")/.." && pwd -P)
 
@@ -9,10 +9,10 @@ CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$repo/target}
 [[ $CARGO_TARGET_DIR == /* ]] || CARGO_TARGET_DIR=$PWD/$CARGO_TARGET_DIR
 export CARGO_TARGET_DIR
 
-# These would replace the flags of .cargo/config.toml, and other flags compile every dependency again.
+# These variables would override the flags in .cargo/config.toml, and different flags rebuild every dependency.
 unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS CARGO_BUILD_RUSTFLAGS CARGO_BUILD_TARGET
 
-# A Rust toolchain that rustup has installed but this shell has not yet heard of.
+# Find a Rust toolchain that rustup has installed but that is not on this shell's PATH yet.
 if ! command -v cargo >/dev/null 2>&1 && [[ -x ${CARGO_HOME:-${HOME:-}/.cargo}/bin/cargo ]]; then
     PATH=${CARGO_HOME:-$HOME/.cargo}/bin:$PATH
 fi
@@ -32,13 +32,13 @@ print_help() {
     sed -n '2,/^[^#]/{ /^#/s/^# \{0,1\}//p; }' "$0"
 }
 
-# Milliseconds since the epoch, without starting a process.
+# Prints the milliseconds since the Unix epoch, without starting a process.
 now_ms() {
     local us=${EPOCHREALTIME/[.,]/}
     printf '%s' "${us%???}"
 }
 
-# step NAME COMMAND…: runs the command, prints how long it took, and ends the script if it fails.
+# step NAME COMMAND…: runs the command, prints how long it took, and exits the script if it fails.
 step() {
     local name=$1 started status=0
     shift
@@ -56,7 +56,7 @@ step() {
 }
 step_report=
 
-# run_tests default|long ARGUMENT…: runs tests with that profile of nextest, and notes which of them could not run.
+# run_tests default|long ARGUMENT…: runs tests with that nextest profile, and adds the skipped ones to `skipped`.
 run_tests() {
     local report=$repo/target/nextest/$1/junit.xml status=0
     rm -f -- "$report"
@@ -66,7 +66,7 @@ run_tests() {
 }
 skipped=
 
-# The last lines of a run of tests: the time of each step, and what did not run.
+# Prints the summary of a test run: the time of each step, and the tests that were skipped.
 show_test_report() {
     printf '\nseconds of each step:\n%s' "$step_report"
     if [[ -z ${QUORATE_TEST_LOGS:-} ]]; then
@@ -80,20 +80,20 @@ use_profile() {
     case $1 in
     dev) build_dir=$CARGO_TARGET_DIR/debug ;;
     release) build_dir=$CARGO_TARGET_DIR/release ;;
-    *) die "QUORATE_PROFILE is '$1': it takes dev (the quick build) or release (the optimised one)" ;;
+    *) die "QUORATE_PROFILE is '$1': it must be dev (the quick build) or release (the optimised one)" ;;
     esac
     export QUORATE_PROFILE=$1
 }
 use_profile "${QUORATE_PROFILE:-dev}"
 
-# CPU seconds of a first build, on the virtual machine of the figures in README.md.
+# CPU seconds of a first build, measured on the same virtual machine as the figures in README.md.
 ROCKSDB_CPU_SECONDS=430
 declare -A PROGRAM_CPU_SECONDS=([dev]=750 [release]=1700)
-# The part of a build that only one core can work on.
+# The percentage of a build that cannot run in parallel.
 SERIAL_PERCENT=10
 PROGRESS_SECONDS=60
 
-# The minutes that the first build of the program will take with this machine's number of cores.
+# Prints the estimated minutes for the program's first build with this machine's number of cores.
 first_build_minutes() {
     local seconds=${PROGRAM_CPU_SECONDS[$QUORATE_PROFILE]} cores
     compgen -G "${XDG_CACHE_HOME:-${HOME:-}/.cache}/quorate/rocksdb/*.o" >/dev/null || seconds=$((seconds + ROCKSDB_CPU_SECONDS))
@@ -106,20 +106,20 @@ first_build_minutes() {
 # show_progress MINUTES: prints a line every minute until it is killed. Cargo is silent while it compiles a large crate.
 show_progress() {
     local began=$SECONDS
-    # Its sleep may outlast it, and must not hold the pipe that somebody reads the build from.
+    # Redirect the output of `sleep`: it may outlive this function, and must not keep the build's output pipe open.
     while sleep "$PROGRESS_SECONDS" >/dev/null 2>&1 && kill -0 $$ 2>/dev/null; do
         printf 'still building: %d of about %d min\n' $(((SECONDS - began) / 60)) "$1" >&2
     done
 }
 
-# build ARGUMENT…: `cargo build` in the chosen profile.
+# build ARGUMENT…: runs `cargo build` with the chosen profile.
 build() {
     command -v cargo >/dev/null 2>&1 || die "no Rust toolchain: install it from https://rustup.rs"
     (cd -- "$repo" && cargo build --locked --profile "$QUORATE_PROFILE" "$@") ||
         die "the build failed; if a C++ compiler or libclang is missing, cluster-scripts/install-deps installs them"
 }
 
-# Builds $build_dir/quorate. A first build says how long it will take.
+# Builds $build_dir/quorate. Before a first build, prints how long it will take.
 build_binary() {
     local minutes progress='' status=0
     if ! compgen -G "$build_dir/deps/librocksdb-*.rlib" >/dev/null; then

@@ -1,5 +1,5 @@
-// Some links leave docs/, for example to SECURITY.md or to a proxy's configuration. The book has no copy of those files.
-// It lies in target/book, so this script points such links at the files of the clone, one folder further up.
+// Some links point outside docs/, for example to SECURITY.md or a proxy's configuration. The book has no copy of those
+// files. It is built in target/book, so this script redirects such links one folder further up, to the clone.
 {
   const book = new URL(path_to_root || ".", location.href); // mdBook defines `path_to_root` in each page.
   for (const link of document.querySelectorAll("main a[href]")) {

@@ -1,4 +1,4 @@
-# Every pull request passes `.ci/run` and `make audit`.
+# Runs `.ci/run` and `make audit` on every pull request and every push to main.
 name: ci
 
 on:
@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: rust:1.95-bookworm
-      # The tests of faults make network namespaces and mount disks. The init process collects the nodes that they kill.
+      # The fault tests create network namespaces and mount disks. The init process reaps the nodes that they kill.
       options: --privileged --init
     timeout-minutes: 90
     steps:

@@ -1,5 +1,6 @@
-# A tag such as v0.2.0 makes a release with packages for x86-64 and arm64. If the repository has the variable IMAGE (the
-# name of an image, with its registry) and the secrets IMAGE_USER and IMAGE_PASSWORD, it also pushes an image of both.
+# Pushing a tag such as v0.2.0 creates a release with packages for x86-64 and arm64. If the repository has the variable
+# IMAGE (an image name, including its registry) and the secrets IMAGE_USER and IMAGE_PASSWORD, the workflow also pushes
+# an image for both architectures.
 name: release
 
 on:
@@ -17,12 +18,12 @@ jobs:
           - {runner: ubuntu-24.04, architecture: amd64}
           - {runner: ubuntu-24.04-arm, architecture: arm64}
     runs-on: ${{ matrix.runner }}
-    # The oldest Debian that the package is for: programs run where the C library is at least as new.
+    # Build on the oldest supported Debian: a binary runs only where the C library is at least as new.
     container: rust:1.95-bookworm
     timeout-minutes: 180
     steps:
       - uses: actions/checkout@v4
-      - name: The tag is the version of the program
+      - name: Check that the tag matches the program's version
         run: grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
       - name: Make the packages
         run: |

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# What nodes answer over HTTP, and waiting until they answer so.
+# HTTP requests to the nodes, and functions that wait for a node to reach some state.
 
-# curl, which trusts the authority of this cluster, and asks no proxy.
+# Runs curl without a proxy, trusting this cluster's certificate authority.
 ask() {
     local trust=()
     if ((tls)); then trust=(--cacert "$dir/certs/ca.crt"); fi
@@ -22,7 +22,7 @@ get() {
     done < <(ask --max-time 2 --output /dev/null --dump-header - "$(client_url "$1")$2" || true)
 }
 
-# The token that the nodes are asked with, as a header; nothing without one.
+# Prints the Authorization header for requests to the nodes, or nothing if there is no token.
 auth_header() {
     local token=${QUORATE_TOKEN:-}
     if [[ -z $token && -n ${QUORATE_ROOT_TOKEN_FILE:-} ]]; then
@@ -32,8 +32,8 @@ auth_header() {
     [[ -z $token ]] || printf 'Authorization: Bearer %s\n' "${token%$'\r'}"
 }
 
-# call METHOD NODE PATH [BODY]: sets http_status (000: no answer) and http_body. As long as a write may take.
-# The token goes through a pipe: curl's own line can be read by everybody.
+# call METHOD NODE PATH [BODY]: sets http_status (000: no answer) and http_body. Waits as long as a write may take.
+# The token is passed through a pipe, because any user can read curl's command line.
 call() {
     local answer body=()
     if (($# > 3)); then body=(--header 'Content-Type: application/json' --data-binary "$4"); fi
@@ -43,24 +43,25 @@ call() {
     [[ $http_status =~ ^[0-9]{3}$ ]] || http_status=000
 }
 
-# Why the last call was refused, in the node's own words.
+# Prints the node's explanation of why the last call was refused.
 problem() {
     local detail
     detail=$(field detail "$http_body")
     printf '%s' "${detail:-status $http_status}"
 }
 
-# field NAME OBJECT: the text of a field of a flat JSON object, empty if it has none.
+# field NAME OBJECT: prints a string field of a flat JSON object, or nothing if the field is missing.
 field() {
     sed -n 's/.*"'"$1"'": *"\(\([^"\\]\|\\.\)*\)".*/\1/p' <<<"$2" | sed 's/\\\(["\\]\)/\1/g'
 }
 
-# number NAME OBJECT: the same of a field that is a number.
+# number NAME OBJECT: like `field`, but for a numeric field.
 number() {
     sed -n 's/.*"'"$1"'": *\([0-9]\+\).*/\1/p' <<<"$2"
 }
 
-# The nodes and the changes as the leader knows them, one flat JSON object a line; false without a leader.
+# Sets `members` to the leader's list of nodes and membership changes, one flat JSON object per line. Fails if there is
+# no leader.
 members_of_leader() {
     local leader
     leader=$(find_leader) || return 1
@@ -69,14 +70,14 @@ members_of_leader() {
     members=$(grep -o '{[^{}]*}' <<<"$http_body" || true)
 }
 
-# Of the nodes that `members_of_leader` has found.
+# Checks whether the node is in the list that `members_of_leader` fetched.
 is_member() { grep -q "^{\"id\":$1[,}]" <<<"$members"; }
 
 is_voter() {
     members_of_leader && grep -q "^{\"id\":$1,.*\"role\":\"voter\"" <<<"$members"
 }
 
-# The last change of this node, as the leader tells it.
+# Prints the latest membership change for the node, from the list that `members_of_leader` fetched.
 change_of() {
     grep "\"node\":$1[,}]" <<<"$members" | tail -n 1 || true
 }
@@ -86,7 +87,7 @@ is_ready() {
     [[ $http_status == 200 ]]
 }
 
-# Prints the leader's id. A leader that was cut off may not know yet: the greatest term wins.
+# Prints the leader's id. A partitioned leader may not know that it was replaced, so the highest term wins.
 find_leader() {
     local i leader='' term=-1
     for i in "${ids[@]}"; do
@@ -127,8 +128,8 @@ wait_ready() {
     done
 }
 
-# Waits until the node has applied all that any node's log holds now. A node that has just started may
-# be ready before it has heard how much it missed.
+# Waits until the node has applied every entry that is in any node's log now. A node that has just started may be ready
+# before it knows how many entries it missed.
 wait_caught_up() {
     local i=$1 deadline=$(($(now_ms) + READY_MS_MAX)) line last target='' applied
     while true; do

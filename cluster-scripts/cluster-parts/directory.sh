@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# The cluster's directory: which nodes there are, their ports and flags, and the locks.
+# Manages the cluster's directory: the list of nodes, their ports and flags, and the lock files.
 
 dir=${QUORATE_CLUSTER_DIR:-${XDG_STATE_HOME:-${HOME:-/tmp}/.local/state}/quorate/cluster}
-# `nodes` is how many the cluster was first started with, `ids` the numbers that it has now.
+# `nodes` is the number of nodes at the first start. `ids` lists the current nodes.
 nodes='' client_port='' peer_port='' ids=() members=''
-# 1: all connections are encrypted, with certificates of this directory's own authority.
+# 1 if all connections use TLS, with certificates from this directory's own certificate authority.
 tls=0
 
 load_config() {
@@ -24,7 +24,7 @@ load_config() {
     load_ids
 }
 
-# The first nodes, unless they were removed, and those that were added.
+# Sets `ids` to the initial nodes that were not removed, plus the nodes that were added.
 load_ids() {
     local i file
     ids=()
@@ -38,7 +38,7 @@ load_ids() {
     mapfile -t ids < <(((${#ids[@]} == 0)) || printf '%s\n' "${ids[@]}" | sort -n)
 }
 
-# The number of the node that is added next: one that was removed does not come back.
+# Prints the id for the next node to add. The ids of removed nodes are not reused.
 next_id() {
     local i file last=$nodes
     for file in "$dir"/node-*.flags "$dir"/node-*.removed; do
@@ -66,13 +66,13 @@ client_url() {
     printf '%s://127.0.0.1:%d' "$scheme" $((client_port + $1))
 }
 
-# Sets tls_flags to those of a node, whose certificate is made if it has none.
+# Sets tls_flags to the node's TLS flags. Creates its certificate if it has none.
 set_tls_flags() {
     tls_flags=()
     ((tls)) || return 0
     local own=$dir/certs/node-$1
     if [[ ! -f $own.crt ]]; then
-        "$(binary_path)" cert --dir "$dir/certs" "$1=127.0.0.1,localhost" >/dev/null || die "no certificate for node $1"
+        "$(binary_path)" cert --dir "$dir/certs" "$1=127.0.0.1,localhost" >/dev/null || die "failed to create a certificate for node $1"
     fi
     tls_flags=(--tls-cert "$own.crt" --tls-key "$own.key" --peer-tls-cert "$own.crt" --peer-tls-key "$own.key"
         --peer-tls-ca "$dir/certs/ca.crt")
@@ -86,21 +86,21 @@ initial_cluster() {
     printf '%s' "$list"
 }
 
-# set_flags NODE FLAG…: how the node comes to its cluster, one word a line. Written once.
+# set_flags NODE FLAG…: saves the flags with which the node joins its cluster, one word per line. Called once per node.
 set_flags() {
     printf '%s\n' "${@:2}" >"$dir/node-$1.flags.new"
     mv -f -- "$dir/node-$1.flags.new" "$dir/node-$1.flags"
 }
 
-# Starting looks whether a node runs and then starts it; two callers must not do so at once. Nodes
-# must not inherit the locks (see `spawn`).
+# Takes the start lock, so that two commands cannot both find a node stopped and start it. Nodes must not inherit the
+# locks (see `spawn`).
 lock() {
     exec 9>"$dir/.lock"
     flock -w 30 9 || die "another 'cluster' command is starting nodes in $dir"
 }
 unlock() { exec 9>&-; }
 
-# Held for the whole of a command that changes which nodes there are, or restarts them in turn.
+# Takes the lock that `add`, `remove` and `rolling-restart` hold until they exit.
 lock_changes() {
     exec 8>"$dir/.changes"
     flock -n 8 || die "another 'cluster add', 'remove' or 'rolling-restart' is under way in $dir"

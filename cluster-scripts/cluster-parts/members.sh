@@ -1,18 +1,18 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# The subcommands that change which nodes there are, or restart them in turn.
+# The subcommands `rolling-restart`, `add` and `remove`.
 
 cmd_rolling_restart() {
     need_cluster
     lock_changes
     local i leader left=("${ids[@]}")
     for i in "${ids[@]}"; do
-        node_pid "$i" >/dev/null || die "node $i is not running: a rolling restart begins with every node up"
+        node_pid "$i" >/dev/null || die "node $i is not running: a rolling restart needs every node to be up"
     done
     [[ -x $(binary_path) ]] || die "$(binary_path) is not built"
     wait_ready "${ids[@]}"
     while ((${#left[@]} > 0)); do
-        # Whoever leads now comes last; it may be another one than at the beginning.
-        leader=$(wait_for_leader "$LEADER_MS_MAX") || die "no node leads"
+        # Restart the current leader last. It may have changed since the rolling restart began.
+        leader=$(wait_for_leader "$LEADER_MS_MAX") || die "there is no leader"
         i=${left[0]}
         if [[ $i == "$leader" ]]; then
             if ((${#left[@]} > 1)); then
@@ -30,12 +30,12 @@ cmd_rolling_restart() {
     done
 }
 
-# Makes another node lead. If that does not work now, the node hands over when it is ended.
+# Transfers leadership to another node. If that fails, the node transfers it when it shuts down.
 hand_over() {
     ((${#ids[@]} > 1)) || return 0
     call POST "$1" /v1/cluster/transfer '{}'
     if [[ $http_status != 200 ]]; then
-        echo "node $1 has not handed leadership over yet ($(problem)); it does so as it ends" >&2
+        echo "node $1 has not handed leadership over yet ($(problem)); it will do so when it shuts down" >&2
         return 0
     fi
     local new deadline=$(($(now_ms) + LEADER_MS_MAX))
@@ -51,16 +51,16 @@ cmd_add() {
     lock_changes
     [[ -x $(binary_path) ]] || die "$(binary_path) is not built"
     local new leader i urls=
-    leader=$(wait_for_leader "$LEADER_MS_MAX") || die "no node leads: a node can be added only while the cluster works"
+    leader=$(wait_for_leader "$LEADER_MS_MAX") || die "there is no leader, so no node can be added"
     new=$(next_id)
     ((client_port + new <= 65535 && peer_port + new <= 65535)) || die "no port is left for node $new"
     if ((client_port < peer_port ? client_port + new > peer_port : peer_port + new > client_port)); then
         die "the ports of clients and of peers would overlap with node $new"
     fi
-    [[ ! -e $dir/node-$new ]] || die "$dir/node-$new exists already, and a node that is added begins with an empty directory"
+    [[ ! -e $dir/node-$new ]] || die "$dir/node-$new already exists, but a new node must start with an empty directory"
     lock
     need_free_ports "$new"
-    # The leader first: it is there for sure.
+    # List the leader first, because it is known to be up.
     urls=$(client_url "$leader")
     for i in "${ids[@]}"; do
         if [[ $i != "$leader" ]]; then urls+=,$(client_url "$i"); fi
@@ -78,8 +78,8 @@ cmd_add() {
     echo "node $new is a voter and ready: $(client_url "$new")"
 }
 
-# Waits until the node is a voter, and shows each step and, once a second, how far it is. What failed
-# because the leader changed is begun anew by the node itself; where it gives up, its process ends.
+# Waits until the node is a voter. Prints each step, and its progress once a second. If a step fails because the leader
+# changed, the node retries it. If the node gives up, its process exits.
 wait_voter() {
     local i=$1 deadline=$(($(now_ms) + ADD_MS_MAX)) change step detail shown='' shown_at=0
     while true; do
@@ -97,21 +97,21 @@ wait_voter() {
             fi
         fi
         (($(now_ms) < deadline)) ||
-            die "node $i is not a voter after $((ADD_MS_MAX / 1000)) s; 'cluster status' and $dir/node-$i.log say more"
+            die "node $i is not a voter after $((ADD_MS_MAX / 1000)) s; see 'cluster status' and $dir/node-$i.log"
         sleep 0.1
     done
 }
 
-# After a node could not be added: it must not stay behind half added.
+# Cleans up after a failed `add`, so that no half-added node is left running.
 undo_add() {
     local i=$1
     stop_nodes "$i"
-    # Only when the cluster says so is it sure that the number was not taken.
+    # Free the id only if the leader confirms that the node is not a member.
     if members_of_leader && ! is_member "$i"; then
         rm -rf -- "$dir/node-$i" "$dir/node-$i.flags"
-        echo "cluster: node $i is stopped and forgotten; what it logged is in $dir/node-$i.log" >&2
+        echo "cluster: node $i is stopped and its data is deleted; its log is in $dir/node-$i.log" >&2
     else
-        echo "cluster: node $i is stopped; the cluster may know it already: 'cluster restart $i' lets it go on, 'cluster remove $i' takes it out" >&2
+        echo "cluster: node $i is stopped; it may already be a member: 'cluster restart $i' resumes adding it, 'cluster remove $i' removes it" >&2
     fi
 }
 
@@ -122,11 +122,11 @@ cmd_remove() {
     lock_changes
     choose "${words[@]}"
     local gone=${chosen[0]} leader
-    leader=$(wait_for_leader "$LEADER_MS_MAX") || die "no node leads: a node can be removed only while the cluster works"
+    leader=$(wait_for_leader "$LEADER_MS_MAX") || die "there is no leader, so no node can be removed"
     local deadline=$(($(now_ms) + LEADER_MS_MAX))
     while true; do
         call DELETE "$leader" "/v1/cluster/nodes/$gone"
-        # The end of the change before, or of a hand-over, is a matter of moments.
+        # Retry while an earlier change or a leadership transfer is in progress. Both finish quickly.
         [[ $http_status == 503 || ($http_status == 409 && $(problem) == *'under way'*) ]] || break
         (($(now_ms) < deadline)) || break
         sleep 0.2
@@ -134,8 +134,8 @@ cmd_remove() {
     case $http_status in
     204) echo "node $gone is no longer part of the cluster" ;;
     404)
-        # Removed before, by a command that was interrupted or by somebody else.
-        members_of_leader || die "node $gone was not removed, and no node leads"
+        # The node was already removed, by an interrupted command or by someone else.
+        members_of_leader || die "node $gone was not removed, and there is no leader"
         ! is_member "$gone" || die "node $gone was not removed: $(problem)"
         echo "node $gone was not part of the cluster any more"
         ;;
@@ -143,10 +143,10 @@ cmd_remove() {
     *) die "node $gone was not removed: $(problem)" ;;
     esac
     if ! wait_gone "$gone" "$REMOVED_MS_MAX"; then
-        echo "node $gone has not ended by itself: stopping it" >&2
+        echo "node $gone has not exited by itself: stopping it" >&2
     fi
     stop_nodes "$gone"
-    # Without a file of flags, as the first nodes of an older directory have none, it is made here.
+    # Create the flags file if it is missing, as it is for the initial nodes of an older directory.
     touch -- "$dir/node-$gone.flags"
     mv -f -- "$dir/node-$gone.flags" "$dir/node-$gone.removed"
     echo "node $gone is stopped; its data is still in $dir/node-$gone and can be deleted"

@@ -1,18 +1,18 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# The processes of the nodes: starting, finding, and ending them.
+# Starts, finds and stops the node processes.
 
-# Sets stat_state and stat_start (ticks since boot) of a process; false when there is none.
+# Sets stat_state and stat_start (ticks since boot) for a pid. Fails if there is no such process.
 read_stat() {
     local line
     { IFS= read -r line <"/proc/$1/stat"; } 2>/dev/null || return 1
     local fields
-    # The command's name, in parentheses, may hold anything; the numbers follow its last ')'.
+    # The command name, in parentheses, may contain any character. The other fields follow its last ')'.
     read -ra fields <<<"${line##*) }"
     stat_state=${fields[0]} stat_start=${fields[19]}
 }
 
-# Prints the pid of a node's process, running or paused; false when it is gone. A pid is reused
-# sooner or later, so the process must have the recorded start time and our data directory.
+# Prints the pid of a running or paused node. Fails if the node has exited. Pids are reused, so the process must also
+# have the recorded start time and the node's data directory.
 node_pid() {
     local pid start stat_state stat_start
     { read -r pid start <"$dir/node-$1.pid"; } 2>/dev/null || return 1
@@ -58,9 +58,9 @@ spawn() {
     mapfile -t flags <"$dir/node-$i.flags"
     local tls_flags
     set_tls_flags "$i"
-    # Neither an interrupt at the terminal nor its end shall end the node: a process group of its own, and no hang-ups. Not a
-    # session of its own: Linux shares the cores among sessions first (sched_autogroup), so that the leader would get as much
-    # of this one machine as each node that follows, while it has twice the work.
+    # The node must survive ctrl-c and a closed terminal, so it gets its own process group and ignores SIGHUP. It does
+    # not get its own session: Linux divides CPU time equally among sessions (sched_autogroup), so the leader would get
+    # no more than each follower, although it has twice the work.
     set -m
     (
         trap '' HUP
@@ -84,7 +84,7 @@ spawn() {
 }
 
 node_died() {
-    printf 'cluster: node %d has ended; the end of %s:\n' "$1" "$dir/node-$1.log" >&2
+    printf 'cluster: node %d has exited; the end of %s:\n' "$1" "$dir/node-$1.log" >&2
     tail -n 20 -- "$dir/node-$1.log" >&2 || true
     exit 1
 }
@@ -101,19 +101,19 @@ signal() {
     local pid
     pid=$(node_pid "$2") || return 1
     kill "-$1" "$pid" 2>/dev/null || return 1
-    # A frozen process would take notice of TERM only when it is thawed.
+    # A paused process handles SIGTERM only after it is resumed.
     if [[ $1 == TERM ]]; then kill -CONT "$pid" 2>/dev/null || true; fi
 }
 
-# Ends nodes gracefully and kills the rest.
+# Stops the nodes gracefully, and kills those that do not exit in time.
 stop_nodes() {
     local i
     for i in "$@"; do signal TERM "$i" || true; done
     for i in "$@"; do
         if ! wait_gone "$i" "$GRACE_MS_MAX"; then
-            echo "node $i did not end within $((GRACE_MS_MAX / 1000)) s: killing it" >&2
+            echo "node $i did not exit within $((GRACE_MS_MAX / 1000)) s: killing it" >&2
             signal KILL "$i" || true
-            wait_gone "$i" "$GRACE_MS_MAX" || die "node $i does not end even when killed"
+            wait_gone "$i" "$GRACE_MS_MAX" || die "node $i did not exit even after SIGKILL"
         fi
         rm -f -- "$dir/node-$i.pid"
     done

@@ -1,8 +1,9 @@
-# A small image that runs as an ordinary user. In the root of the repository:
+# A small image that runs as an unprivileged user. Build it in the root of the repository:
 #   docker build -f cluster-scripts/deploy/Dockerfile -t quorate .
 #
 # That compiles the program on the image's own Debian release, so the host's C library does not matter. With
-# `--build-arg PROGRAM=package` it takes the tarball of `make package` instead, which must come from Debian 12 or an older system.
+# `--build-arg PROGRAM=package`, it uses the tarball from `make package` instead, which must have been built on Debian
+# 12 or an older system.
 
 ARG PROGRAM=source
 ARG RUST_IMAGE=rust:1.95-bookworm
@@ -24,14 +25,14 @@ FROM ${BASE_IMAGE}
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --uid 10001 --user-group --home-dir /data quorate && install -d -o quorate -g quorate -m 700 /data
 COPY --from=program /program/bin/quorate /usr/local/bin/quorate
-# A program for a newer C library fails here, and not in the first container.
+# A binary that needs a newer C library fails here, instead of when the first container starts.
 RUN quorate version
 USER 10001:10001
 VOLUME /data
 ENV QUORATE_DATA_DIR=/data QUORATE_CLIENT_ADDR=0.0.0.0:7101 QUORATE_PEER_ADDR=0.0.0.0:7201 \
     QUORATE_ENDPOINTS=http://127.0.0.1:7101
 EXPOSE 7101 7201
-# Alive, not ready: a node that waits for others must not be restarted.
+# Check liveness rather than readiness, because a node that is waiting for its peers must not be restarted.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s CMD ["bash", "-c", \
     "exec 3<>/dev/tcp/127.0.0.1/7101 && printf 'GET /livez HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '^HTTP/1.. 200' <&3"]
 ENTRYPOINT ["quorate"]

@@ -1,5 +1,5 @@
 # promtool test rules alerts-test.yaml
-# Each alert stays silent while all is well, and comes when it should.
+# Checks that each alert is silent in a healthy cluster, and fires when it should.
 
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
@@ -82,7 +82,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, instance: b, severity: warning}
             exp_annotations:
-              summary: 'b starts again and again'
+              summary: 'b keeps restarting'
               runbook: 'OPERATIONS.md#a-node-does-not-start'
 
   - name: one of four nodes is down, then half of them, then all
@@ -189,7 +189,7 @@ tests:
   - name: hourly backups that stop in one place and not in the other, and one that is late
     interval: 1m
     input_series:
-      # The node b has not heard of the newest one in a bucket yet.
+      # Node b does not know about the newest backup in the bucket yet.
       - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="/backup"}', values: '0x400'}
       - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="a", place="s3://b"}', values: '0x150 9000x250'}
       - {series: 'quorate_backup_taken_timestamp_seconds{job="quorate", instance="b", place="s3://b"}', values: '0x400'}
@@ -217,7 +217,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, instance: a, port: peer, severity: warning}
             exp_annotations:
-              summary: 'The peer certificate of a ends in 10d 0h 0m 0s'
+              summary: 'The peer certificate of a expires in 10d 0h 0m 0s'
               runbook: 'OPERATIONS.md#encrypt-connections'
       - alertname: QuorateCertificateRejected
         eval_time: 10m
@@ -251,14 +251,14 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, instance: a, severity: warning}
             exp_annotations:
-              summary: 'a cannot write its audit'
+              summary: 'a cannot write its audit log'
               runbook: 'OPERATIONS.md#audit'
       - alertname: QuorateLogLinesDropped
         eval_time: 5m
         exp_alerts:
           - exp_labels: {job: quorate, instance: a, severity: warning}
             exp_annotations:
-              summary: 'Nobody reads the log of a'
+              summary: 'a is dropping log lines because its standard error is not being read'
               runbook: 'OPERATIONS.md#alarms'
       - alertname: QuorateHalfUpgraded
         eval_time: 7h
@@ -281,5 +281,5 @@ tests:
         exp_alerts:
           - exp_labels: {job: quorate, instance: a, severity: warning}
             exp_annotations:
-              summary: 'a lacks files and cannot get them'
+              summary: 'a is missing files and cannot fetch them'
               runbook: 'OPERATIONS.md#files-are-missing'

@@ -1,10 +1,10 @@
-# Alerts for Prometheus: name this file under `rule_files`. The nodes are scraped as the job `quorate`:
+# Prometheus alerts. List this file under `rule_files`, and scrape the nodes as the job `quorate`:
 #
 #   scrape_configs:
 #     - job_name: quorate
 #       static_configs: [{targets: ['10.0.0.1:7101', '10.0.0.2:7101', '10.0.0.3:7101']}]
 #
-# `critical`: somebody should look now. `warning`: today. `runbook` is the place in docs/ that says what to do.
+# A `critical` alert needs attention now, a `warning` today. `runbook` names the section in docs/ that says what to do.
 
 groups:
   - name: quorate
@@ -17,7 +17,7 @@ groups:
           summary: 'Quorate node {{ $labels.instance }} does not answer'
           runbook: 'OPERATIONS.md#a-node-does-not-start'
 
-      # Nodes that are down cannot say that they have no leader.
+      # QuorateNoLeader does not cover this case, because nodes that are down export no metrics.
       - alert: QuorateMajorityDown
         expr: avg by (job) (up{job="quorate"}) <= 0.5
         for: 1m
@@ -38,10 +38,10 @@ groups:
         expr: changes(process_start_time_seconds{job="quorate"}[30m]) > 3
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} starts again and again'
+          summary: '{{ $labels.instance }} keeps restarting'
           runbook: 'OPERATIONS.md#a-node-does-not-start'
 
-      # Each node counts them; a rolling restart makes one or two.
+      # Every node counts leader changes, so take the maximum. A rolling restart causes one or two.
 
       - alert: QuorateLeaderChanges
         expr: max by (job) (increase(quorate_server_leader_changes_total[1h])) > 5
@@ -65,7 +65,7 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is full: writes may be refused'
           runbook: 'OPERATIONS.md#a-disk-is-full'
 
-      # A refused node ends, so its peers tell of it.
+      # A refused node exits, so this metric comes from its peers.
       - alert: QuorateNodeRefused
         expr: max by (job, peer) (quorate_peer_refused) == 1
         for: 1m
@@ -120,17 +120,18 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} lacks files and cannot get them'
+          summary: '{{ $labels.instance }} is missing files and cannot fetch them'
           runbook: 'OPERATIONS.md#files-are-missing'
 
       - alert: QuorateAuditStalled
         expr: quorate_audit_stalled_seconds > 60
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} cannot write its audit'
+          summary: '{{ $labels.instance }} cannot write its audit log'
           runbook: 'OPERATIONS.md#audit'
 
-      # For places that get backups on a schedule: `quorate backup create --every` or `--scheduled`. One may be late.
+      # Applies to destinations with scheduled backups (`quorate backup create --every` or `--scheduled`). One missed
+      # backup is tolerated.
       - alert: QuorateBackupsStopped
         expr: |
           time() - max by (job, place) (quorate_backup_taken_timestamp_seconds)
@@ -141,13 +142,13 @@ groups:
           summary: 'The newest backup in {{ $labels.place }} is {{ $value | humanizeDuration }} old'
           runbook: 'OPERATIONS.md#back-up'
 
-      # Without these the nodes end up refusing each other, perhaps all on one day.
+      # If certificates expire unnoticed, the nodes refuse each other's connections, possibly all on the same day.
 
       - alert: QuorateCertificateEnds
         expr: quorate_tls_certificate_expires_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: 'The {{ $labels.port }} certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
+          summary: 'The {{ $labels.port }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}'
           runbook: 'OPERATIONS.md#encrypt-connections'
 
       - alert: QuorateCertificateRejected
@@ -162,7 +163,7 @@ groups:
         expr: increase(quorate_stderr_lines_dropped_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: 'Nobody reads the log of {{ $labels.instance }}'
+          summary: '{{ $labels.instance }} is dropping log lines because its standard error is not being read'
           runbook: 'OPERATIONS.md#alarms'
 
   - name: quorate-slow

@@ -1,4 +1,5 @@
-# Three nodes and HAProxy on one machine, to try them or to develop an app. Dockerfile says how to make the image. In this folder:
+# Three nodes and HAProxy on one machine, for trying Quorate or developing an app. Dockerfile explains how to build the
+# image. Then run this in this folder:
 #
 #   echo "QUORATE_ROOT_TOKEN=$(openssl rand -hex 32)" >.env
 #   openssl req -x509 -newkey rsa:2048 -nodes -days 365 -subj /CN=localhost -addext subjectAltName=DNS:localhost \
@@ -19,8 +20,8 @@ x-node: &node
       3=172.31.71.3:7201=http://172.31.71.3:7101"
     QUORATE_REPLACE_IF_EMPTY: 'true'
     QUORATE_AUTH: 'on'
-    QUORATE_ROOT_TOKEN: ${QUORATE_ROOT_TOKEN:?is made by the commands above}
-    # For `quorate` in the container.
+    QUORATE_ROOT_TOKEN: ${QUORATE_ROOT_TOKEN:?create it with the commands at the top of compose.yaml}
+    # Lets you run `quorate` commands in the container.
     QUORATE_TOKEN: ${QUORATE_ROOT_TOKEN}
     QUORATE_TRUSTED_PROXY: 172.31.71.9
 

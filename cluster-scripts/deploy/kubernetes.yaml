@@ -4,9 +4,9 @@
 #   kubectl apply -f kubernetes.yaml
 #   kubectl exec quorate-1 -- quorate status
 #
-# Clients in the cluster find the nodes at http://quorate. If the disk of a node is lost, delete its claim and its pod: the new
-# pod takes its place under a new node id (docs/operations/containers.md). That page also has the restore of a backup, and the
-# settings for IPv6.
+# Clients in the cluster reach the nodes at http://quorate. If a node's disk is lost, delete its volume claim and its
+# pod: the new pod replaces it under a new node id (docs/operations/containers.md). That page also explains how to
+# restore a backup and how to use IPv6.
 
 apiVersion: v1
 kind: Service
@@ -18,7 +18,7 @@ spec:
   ports:
     - {name: http, port: 80, targetPort: http}
 ---
-# Names for the nodes themselves. They need each other before they are ready.
+# DNS names for the individual nodes. They must resolve before the nodes are ready, so that the nodes find each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -32,7 +32,7 @@ spec:
     - {name: http, port: 7101}
     - {name: peer, port: 7201}
 ---
-# Maintenance takes one node at a time.
+# Allow maintenance to evict only one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -51,9 +51,9 @@ metadata:
 spec:
   serviceName: quorate-nodes
   replicas: 3
-  # A node's first id is its pod's number, and ids begin with 1.
+  # A node's initial id is its pod's ordinal, and ids start at 1.
   ordinals: {start: 1}
-  # At the first start they wait for each other.
+  # Start all pods at once, because at the first start the nodes wait for each other.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
@@ -74,7 +74,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
-          # Else a control-plane machine, on which no pod may run, counts as an empty place, and the third pod on two workers waits.
+          # Otherwise a tainted control-plane machine counts as empty, and with two workers the third pod stays pending.
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: quorate}
@@ -98,7 +98,7 @@ spec:
             - name: QUORATE_ROOT_TOKEN
               valueFrom: &root-token
                 secretKeyRef: {name: quorate, key: root-token}
-            # For `quorate` in the container.
+            # Lets you run `quorate` commands in the container.
             - name: QUORATE_TOKEN
               valueFrom: *root-token
           startupProbe:
@@ -117,7 +117,8 @@ spec:
           lifecycle:
             preStop:
               exec:
-                # If this node leads, another one takes over. Then the services have time to forget this one.
+                # If this node is the leader, transfer leadership. Then wait, so that the services stop routing to this
+                # pod.
                 command:
                   - bash
                   - -c

@@ -1,4 +1,4 @@
-"""What cluster-scripts/check-docs runs, in the root of the clone. Standard input has the output of `git ls-files -z`."""
+"""Implements cluster-scripts/check-docs. Runs in the root of the clone, and reads the output of `git ls-files -z`."""
 
 import posixpath
 import re
@@ -18,7 +18,7 @@ ELSEWHERE = re.compile(r"[a-z][a-z0-9+.-]*:|//", re.IGNORECASE)
 
 
 def without_blocks(markdown: str) -> str:
-    """Empties the lines of fenced code, so that the others keep their numbers."""
+    """Empties the lines of fenced code, so that the other lines keep their numbers."""
     lines: list[str] = []
     opened = ""
     for line in markdown.split("\n"):
@@ -32,7 +32,7 @@ def without_blocks(markdown: str) -> str:
 
 
 def anchors(markdown: str) -> set[str]:
-    """As GitHub and mdBook make them of headings: a repeated one gets -1, -2 and so on."""
+    """Returns the anchors that GitHub and mdBook generate for the headings. Duplicates get -1, -2 and so on."""
     found: set[str] = set()
     for heading in re.findall(r"^#{1,6} +(.*?) *$", without_blocks(markdown), re.MULTILINE):
         text = re.sub(r"\]\([^)]*\)", "", heading)
@@ -46,7 +46,7 @@ def anchors(markdown: str) -> set[str]:
 
 
 def links(page: str, markdown: str) -> Iterator[tuple[int, str, str]]:
-    """Line, path from the root and anchor of each link that has no scheme or host."""
+    """Yields the line number, the path from the root and the anchor of each link that has no scheme or host."""
     prose = CODE_SPAN.sub(lambda span: "\n" * span[0].count("\n"), without_blocks(markdown))
     for link in LINK.finditer(prose):
         target = "".join(link.groups(""))
@@ -63,7 +63,7 @@ def broken_links(pages: dict[str, str], files: set[str]) -> Iterator[str]:
     for page, markdown in pages.items():
         for line, path, anchor in links(page, markdown):
             if path not in known:
-                yield f"{page}:{line}: git tracks no {path}"
+                yield f"{page}:{line}: {path} is not tracked by git"
             elif anchor and path in headings and anchor not in headings[path]:
                 yield f"{page}:{line}: {path} has no heading #{anchor}"
 
@@ -75,7 +75,7 @@ def faults_of_chapters(pages: dict[str, str]) -> Iterator[str]:
             continue
         if listed.count(page) != 1:
             yield f"{page}: {SUMMARY} lists it {listed.count(page)} times, not once"
-        # Code counts. The bars of tables and the lines of drawings do not.
+        # Words in code count. Table borders and the lines of drawings do not.
         words = sum(1 for word in markdown.split() if re.search(r"\w", word))
         if words > WORDS_MAX:
             yield f"{page}: {words} words are more than {WORDS_MAX}: split the chapter"
@@ -86,7 +86,7 @@ def main() -> None:
     files = {file for file in sys.stdin.read().split("\0") if file and Path(file).exists()}
     pages = {file: Path(file).read_text(encoding="utf-8") for file in sorted(files) if file.endswith(".md")}
     if not pages:
-        sys.exit("check-docs: git tracks no Markdown file here")
+        sys.exit("check-docs: no Markdown file here is tracked by git")
     faults = [*broken_links(pages, files), *faults_of_chapters(pages)]
     if faults:
         sys.exit("\n".join([*faults, f"check-docs: faults: {len(faults)}"]))

@@ -1,4 +1,4 @@
-// The page of an app with its own users: docs/examples/app.
+// Tests docs/examples/app, the web page of an app that has its own users.
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -39,7 +39,7 @@ async function signIn(t, user, password) {
   return page;
 }
 
-/** Somebody who is signed in to the app, and has no page. */
+/** Signs a user in to the app without a browser, and returns their chat client. */
 async function person(t, user, password) {
   const answer = await fetch(`${APP}/sign-in`, { method: "POST", body: new URLSearchParams({ user, password }) });
   assert.equal(answer.status, 204);
@@ -68,7 +68,7 @@ test("users of the app chat from its page, also after the leader was killed, and
     assert.equal(await page.evaluate(() => window.wasRun), undefined);
     assert.deepEqual(page.problems, []);
   }
-  // Who comes back to the app is still signed in.
+  // A user who returns to the app is still signed in.
   await ada.reload();
   await ada.getByText("Ada L.: Is the Longjing in?").waitFor();
 });
@@ -95,13 +95,13 @@ test(`a page of another origin follows ${ROOMS} rooms over one connection`, asyn
     rooms.push(await ben.create({ room: `order-${number}`, kind: "group", members: ["ada"] }));
   }
 
-  // The browser tells what the page asks for, and over which connection the answer comes.
+  // The DevTools protocol reports the page's requests, and which connection carries each response.
   const network = await page.context().newCDPSession(page);
   const asked = [];
   const streams = [];
   network.on("Network.requestWillBeSent", ({ request }) => asked.push(`${request.method} ${request.url}`));
   network.on("Network.responseReceived", ({ type, response: { url, connectionId } }) => {
-    // Before the first request, the browser asks the node whether the page may.
+    // Ignore the CORS preflight that the browser sends before the first request.
     if (type !== "Preflight" && url.includes("/v1/stream")) {
       streams.push(connectionId);
     }

@@ -1,4 +1,5 @@
-// What runs beside `make demo`: the first example of README.md, that of the client, and the bot.
+// Tests the examples that use the `make demo` cluster: the first example of README.md, the client's example, and the
+// bot.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
@@ -14,7 +15,7 @@ let browser;
 
 before(async () => {
   readme = await open("README.md");
-  // The other command is what has called this.
+  // Skip the block's other command, `make test`, because that is what runs this test.
   const [demo, ...others] = readme.commands().trim().split("\n");
   assert.match(others.join(), /^make test /);
   await run(demo);
@@ -56,7 +57,7 @@ test("README: a bot in ten lines answers people in their browser, and goes on wi
     await page.screenshot({ path: `${process.env.EXAMPLES_PICTURES}/bot.png` });
   }
   const killing = start(readme.command("cluster-scripts/demo --kill"));
-  await killing.shows("led. Chat on");
+  await killing.shows("was the leader. Keep chatting");
   await ask(2);
   assert.equal(await killing.ended, 0, killing.output);
   assert.deepEqual(page.problems, []);
@@ -91,7 +92,7 @@ test("200 questions, five killed leaders and two killed bots: the bot answers ea
       `answer ${count}; the bots say: ${bots.map(({ output }) => output).join("\n")}`,
     );
 
-  // Two terminals with the same commands. Each starts its bot again when that ends.
+  // Run the same commands in two terminals. Each restarts its bot when the bot exits.
   const bots = [];
   t.after(() => Promise.all(bots.map((bot) => bot.interrupt())));
   for (const _ of [1, 2]) {
@@ -117,7 +118,7 @@ test("200 questions, five killed leaders and two killed bots: the bot answers ea
       asked += 1;
       questions.push(ask(asked));
     }
-    // In the middle of the answers.
+    // Kill the leader while the bots are still answering.
     await answered(answers.length + 5);
     const killing = run(`${kill} 0`);
     if (round % 2 === 0) {
@@ -132,7 +133,7 @@ test("200 questions, five killed leaders and two killed bots: the bot answers ea
   }
   assert.deepEqual(killed, { leaders: 5, bots: 2 });
 
-  // As the store has it.
+  // Check the answers in the room's stored history.
   const sums = new Map();
   let after = 0;
   for (;;) {

@@ -1,17 +1,17 @@
-// Uses a page of the documentation as a reader does: saves the files that it prints, and types its commands.
+// Follows a documentation page as a reader would: saves the files that it shows, and runs its commands.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-/** A new clone, where nobody has worked yet. */
+/** The path of a fresh clone. */
 const clone = process.env.EXAMPLES_CLONE;
 
-/** Opens a page. Its blocks have to be taken in their order, and all of them. */
+/** Opens a page. The caller must use all of its code blocks, in order. */
 export async function open(path) {
   const text = await readFile(join(clone, path), "utf8");
-  // Those without a language are drawings and lists.
+  // Skip blocks without a language, which are drawings and lists.
   const blocks = [...text.matchAll(/^```(\w+)\n(.*?)^```$/gms)].map(({ index, 1: language, 2: code }) => ({
     language,
     code,
@@ -25,24 +25,24 @@ export async function open(path) {
   return {
     commands: () => next("sh").code,
 
-    /** A command that stands in the middle of a sentence. */
+    /** Checks that the page mentions this command inline, and returns the command. */
     command(command) {
       assert.ok(text.includes(`\`${command}\``), `${path} does not say ${command}`);
       return command;
     },
 
-    /** Saves the program under the name that the text before it gives. */
+    /** Saves the next code block under the last file name that the page mentions before it. */
     async save() {
       const { code, textBefore } = next("js");
       const [, name] = [...textBefore.matchAll(/`([\w-]+\.mjs)`/g)].at(-1);
       await writeFile(join(clone, name), code);
     },
 
-    end: () => assert.deepEqual(blocks, [], `${path}: nobody tries these`),
+    end: () => assert.deepEqual(blocks, [], `${path}: these code blocks are not tested`),
   };
 }
 
-/** Types commands into a new terminal in the clone. */
+/** Runs commands in a new shell in the clone, and returns a handle to it. */
 export function start(commands) {
   const shell = spawn("bash", ["-euo", "pipefail", "-c", commands], { cwd: clone, detached: true });
   const ended = new Promise((resolve) => shell.once("close", (code, signal) => resolve(code ?? signal)));
@@ -56,10 +56,10 @@ export function start(commands) {
       while (!terminal.output.includes(text)) {
         const change = new Promise((resolve) => shell.stdout.once("data", resolve));
         const end = await Promise.race([change.then(() => undefined), ended]);
-        assert.equal(end, undefined, `${commands}\nended with ${end} and without ${text}:\n${terminal.output}`);
+        assert.equal(end, undefined, `${commands}\nexited with ${end} before it printed ${text}:\n${terminal.output}`);
       }
     },
-    /** As ctrl-c does. */
+    /** Sends SIGINT to the process group, as ctrl-c does, and waits for the shell to exit. */
     async interrupt() {
       if (shell.exitCode === null && shell.signalCode === null) {
         process.kill(-shell.pid, "SIGINT");
@@ -73,7 +73,7 @@ export function start(commands) {
   return terminal;
 }
 
-/** Types commands that come to an end, and have to succeed. */
+/** Runs commands to completion, asserts that they succeed, and returns their output. */
 export async function run(commands) {
   const terminal = start(commands);
   assert.equal(await terminal.ended, 0, `${commands}\n${terminal.output}`);

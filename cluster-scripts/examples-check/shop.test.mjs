@@ -1,4 +1,4 @@
-// The shop: docs/examples/shop.
+// Tests docs/examples/shop.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -10,7 +10,7 @@ import { open, run, start } from "./reader.mjs";
 const NODES = [7501, 7502, 7503].map((port) => `http://127.0.0.1:${port}`);
 const TEAS = ["longjing", "assam", "sencha"];
 const SHELF = 20;
-/** In each round. Two rounds want more than there is. */
+/** Orders per round. Two rounds order more than is in stock. */
 const ORDERS = 45;
 
 test("killed order services, a killed bot and a killed leader: each order is applied and answered once", async (t) => {
@@ -31,7 +31,7 @@ test("killed order services, a killed bot and a killed leader: each order is app
   const written = (what, condition) => until(async () => condition(await history()), `${what}\n${shop.output}`);
   const answersTo = (messages, seq) => messages.filter(({ reply_to }) => reply_to === seq);
 
-  // One batch, so that a service holds many orders when it dies.
+  // Send the orders as one batch, so that a service is holding many of them when it is killed.
   const orders = [];
   const order = async () => {
     const messages = Array.from({ length: ORDERS }, (_, index) => ({ text: `order 1 ${TEAS[index % TEAS.length]}` }));
@@ -55,7 +55,7 @@ test("killed order services, a killed bot and a killed leader: each order is app
   const { seq: question } = await say("menu");
   await written("the bot shows the menu", (messages) => answersTo(messages, question).length > 0);
 
-  // Follow the stock through the room: each answer must fit all that came before it.
+  // Replay the room's messages to track the stock. Each answer must match the stock at that point.
   const messages = await history();
   const stock = Object.fromEntries(TEAS.toSorted().map((tea) => [tea, SHELF]));
   const answers = messages.filter(({ sender }) => sender === "orders");

@@ -1,4 +1,4 @@
-"""What a schema cannot say, so that Schemathesis makes requests that mean something."""
+"""Adds the constraints that the OpenAPI schema cannot express, so that Schemathesis generates meaningful requests."""
 
 import re
 from datetime import datetime
@@ -6,12 +6,12 @@ from datetime import datetime
 import schemathesis
 from hypothesis import strategies as st
 
-# Few of them, so that one request meets what another has made.
+# Only a few names, so that requests often refer to things that earlier requests created.
 NAMES = ["ann", "bob", "hall", "[Nick]|away", "room-7", "张三", "é", "%41"]
 
 
 def text(bytes_max, least=0):
-    """Up to so many bytes of UTF-8; short ones, because the bounds are tried by other tests."""
+    """Generates text of at most `bytes_max` bytes of UTF-8. It stays short, because other tests cover the limits."""
     any_character = st.characters(exclude_categories=("Cs",))
     return st.text(any_character, min_size=least, max_size=bytes_max // 4 if bytes_max < 200 else 40)
 
@@ -53,7 +53,7 @@ for name, strategy in {
     "quorate-if-lock": st.tuples(st.sampled_from(NAMES).map(encoded), st.integers(0, 100)).map(
         lambda lock: f"{lock[0]};token={lock[1]}"
     ),
-    # A cursor is of a list and a name in it; these are of no list that has it, so they are refused.
+    # A cursor encodes a list and a name in it. These are made up, so `fix_query` drops them.
     "quorate-cursor": st.sampled_from(["u616e6e", "r68616c6c", "m616e6e"]),
 }.items():
     schemathesis.openapi.format(name, strategy)
@@ -61,38 +61,38 @@ for name, strategy in {
 
 @schemathesis.hook
 def filter_case(context, case):
-    """Any HTTP request may carry headers that mean nothing to whom it is sent: they are no violation."""
+    """Drops the cases that add an unknown header, because HTTP allows such headers and the server ignores them."""
     return not any(name.lower().startswith("x-schemathesis") for name in case.headers or {})
 
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
-    """Makes of requests that a schema cannot tell from good ones good ones."""
+    """Repairs requests that match the schema but break a rule that the schema cannot express."""
     headers = case.headers or {}
-    # What comes of a time that is too short for an answer says nothing of the interface.
+    # Raise short time-outs, because a request that times out tests nothing about the API.
     given = str(headers.get("Request-Timeout-Ms", ""))
     if given.isascii() and given.isdigit() and 1 <= int(given) < 5000:
         headers["Request-Timeout-Ms"] = "5000"
-    # The quotes of the tag are lost on the way from some generators.
+    # Some generators lose the quotes around the entity tag.
     if headers.get("If-Match") == "":
         headers["If-Match"] = '"1"'
     fix_query(case.query or {})
     if isinstance(case.body, dict):
         case.body = whole_numbers(case.body)
-        # A node does not take its own place.
+        # A node cannot replace itself.
         if "replaces" in case.body and case.body["replaces"] == case.body.get("id"):
             del case.body["replaces"]
-    # A node that was removed answers nothing any more.
+    # Never remove one of the three real nodes, because it would stop answering.
     removes = case.operation.definition.raw.get("operationId") == "removeNode"
     if removes and str(case.path_parameters.get("id")) in ("1", "2", "3"):
         case.path_parameters["id"] = 1000
 
 
 def fix_query(query):
-    # A cursor is what a list gave, not what looks like one.
+    # Drop a made-up cursor, because only a cursor that a list returned is valid.
     if re.fullmatch(r"[a-z]([0-9A-Fa-f]{2})+", str(query.get("cursor", ""))):
         del query["cursor"]
-    # A page begins in one place.
+    # A page can have only one starting point.
     places = [name for name in ("after", "before", "around", "at") if name in query]
     if all(str(query[name]).isdigit() or name == "at" for name in places):
         for name in places[1:]:
@@ -100,7 +100,7 @@ def fix_query(query):
 
 
 def whole_numbers(value):
-    """JSON Schema takes 7.0 for an integer, the store does not: docs/API.md says how they are written."""
+    """Converts 7.0 to 7. JSON Schema accepts both as integers, but Quorate accepts only 7 (see docs/API.md)."""
     if isinstance(value, float) and value.is_integer():
         return int(value)
     if isinstance(value, list):

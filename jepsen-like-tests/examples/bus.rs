@@ -1,6 +1,6 @@
-//! Measures what a consumer group and a hook cost those who send, for docs/PERFORMANCE.md: at a steady rate, rounds without
-//! them and with them take turns. Three nodes, the senders, the group's member and the hook's receiver share this machine.
-//! What it prints is Markdown.
+//! Measures how a consumer group and a hook affect senders, for docs/PERFORMANCE.md. Rounds with and without them
+//! alternate, at a steady rate of sends. Three nodes, the senders, the group's member and the hook's receiver share
+//! this machine. Prints Markdown.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example bus [ROUNDS [SENDS_A_SECOND]]
@@ -30,12 +30,12 @@ const ROOMS: u32 = 20;
 const TEXT_BYTES: usize = 256;
 const WARM_UP: Duration = Duration::from_millis(500);
 const MEASURED: Duration = Duration::from_secs(4);
-/// With so many sends under way the next one waits, and the printed rate falls.
+/// The maximum number of sends in flight. At the limit, the next send waits, and the printed rate falls.
 const IN_FLIGHT_MAX: usize = 256;
 const GROUP: &str = "/v1/consumers/measured";
 const HOOK: &str = "/v1/hooks/measured";
 
-/// The title, and whether there is a group and a hook. The first is what the others are compared with.
+/// Each setup's title, whether it has a group, and whether it has a hook. The first setup is the baseline.
 const SETUPS: [(&str, bool, bool); 4] = [
     ("nobody", false, false),
     ("a group", true, false),
@@ -51,14 +51,14 @@ struct Bench {
     received: Arc<AtomicU64>,
 }
 
-/// Of one round.
+/// The results of one round.
 struct Figures {
     sends_a_second: f64,
     p50_ms: f64,
     p99_ms: f64,
-    /// Of the three nodes together.
+    /// The CPU time of all three nodes together.
     cpu_ms_a_second: f64,
-    /// Messages that the slower of group and hook lacked when the last send was answered.
+    /// How many messages the slower of group and hook was behind when the last send was acknowledged.
     behind: f64,
 }
 
@@ -67,7 +67,7 @@ async fn main() -> Result<()> {
     let number = |place, default| std::env::args().nth(place).map_or(Ok(default), |text| text.parse());
     let rounds = number(1, ROUNDS).context("ROUNDS")?;
     let rate = number(2, SENDS_A_SECOND).context("SENDS_A_SECOND")?;
-    ensure!(rounds > 0 && rate > 0, "at least one round, and one send a second");
+    ensure!(rounds > 0 && rate > 0, "both arguments must be at least 1");
     println!("Commit {}, {}.", commit(), machine()?);
     println!(
         "{rate} sends a second of {TEXT_BYTES} bytes to {ROOMS} rooms, at the leader; medians of {rounds} rounds of {MEASURED:?}.\n"
@@ -75,7 +75,7 @@ async fn main() -> Result<()> {
     let bench = Bench::start(rate).await?;
     let mut measured: [Vec<Figures>; SETUPS.len()] = Default::default();
     for round in 0..rounds as usize {
-        // No setup always follows the same other.
+        // Rotate the order of the setups in each round.
         for turn in 0..SETUPS.len() {
             let place = (round + turn) % SETUPS.len();
             let (title, group, hook) = SETUPS[place];
@@ -127,7 +127,7 @@ impl Bench {
     }
 
     async fn round(&self, group: bool, hook: bool) -> Result<Figures> {
-        // The path of each follower, and how many messages it has.
+        // The path of each group or hook, and the number of messages that it has received.
         let mut followers = Vec::new();
         let mut member = JoinSet::new();
         if group {
@@ -168,7 +168,8 @@ impl Bench {
         })
     }
 
-    /// How long each send took. It counts from the request, because this process's timer is as coarse as a send is long.
+    /// Sends at a steady rate, and returns each send's latency. Latency counts from the request rather than from its
+    /// scheduled time, because the timer's resolution is about as long as a send.
     async fn send_for(&self, lasts: Duration) -> Result<Vec<Duration>> {
         let (begun, body) = (Instant::now(), json!({ "text": "x".repeat(TEXT_BYTES) }));
         let (mut sends, mut times) = (JoinSet::<Result<Duration>>::new(), Vec::new());
@@ -199,7 +200,7 @@ impl Bench {
     }
 }
 
-/// One member that asks again as soon as it has acknowledged. Ends only with an error.
+/// Acts as a group member that fetches again as soon as it has acknowledged. Returns only on an error.
 async fn consume(cluster: Arc<Cluster>, node: u64, consumed: Arc<AtomicU64>) -> Result<()> {
     let next = Call::post(format!("{GROUP}/next"), &json!({ "max": 1000, "wait_ms": 1000 }));
     loop {

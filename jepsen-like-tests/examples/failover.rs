@@ -1,17 +1,18 @@
-//! Measures how long a cluster of three nodes on this machine takes no writes when its leader is killed, ended
-//! by SIGTERM or paused, and whether resets of the leader's connections cause elections. What it prints is Markdown,
-//! for docs/PERFORMANCE.md.
+//! Measures how long a local three-node cluster accepts no writes when its leader is killed, stopped with SIGTERM or
+//! paused. Also checks whether resetting the leader's connections causes elections. Prints Markdown for
+//! docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example failover [-- ROUNDS [ROUNDS [ROUNDS [RESETS]]]]
 //! ```
 //!
-//! The numbers are those of kills, of SIGTERMs, of pauses (20, 20 and 10 if they are not given) and of resets (1,000);
-//! 0 leaves one out. QUORATE_BIN names the binary, QUORATE_WRITERS the number of writers (8 if it is not set). With
-//! QUORATE_TLS=on all connections are encrypted. Each writer sends one message at a time, to one node as long as it
-//! answers; when it does not, it goes on to the next at once, with the same message under the same key. A *gap* is the
-//! longest time without any acknowledgement that begins after the fault or is under way then. In the end every room is
-//! read from every node, and each acknowledged message must be there once.
+//! The arguments are the numbers of kills, SIGTERMs, pauses and resets (default: 20, 20, 10 and 1,000). A 0 skips that
+//! fault. QUORATE_BIN names the binary, and QUORATE_WRITERS the number of writers (default: 8). QUORATE_TLS=on encrypts
+//! all connections.
+//!
+//! Each writer sends one message at a time to one node. If that node does not answer, the writer immediately retries on
+//! the next node with the same key. A *gap* is the longest time without any acknowledgement from the fault on. At the
+//! end, every room is read from every node, and must contain each acknowledged message exactly once.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,15 +30,15 @@ use tokio::task::JoinSet;
 
 const ROUNDS: [usize; 4] = [20, 20, 10, 1000];
 const WRITERS: usize = 8;
-/// A node that has not answered by then is given up: only one that is paused does not.
+/// How long a writer waits for a node before it tries the next. Only a paused node takes this long.
 const ANSWER_WITHIN: Duration = Duration::from_millis(500);
-/// After each node has failed once: the cluster has no leader, and asking faster makes none.
+/// The delay after every node has failed once. The cluster then has no leader, so retrying faster would not help.
 const BACK_OFF: Duration = Duration::from_millis(5);
-/// Under load before each fault, and after it.
+/// How long the load runs undisturbed before each fault. Also the unit of the wait after it.
 const CALM: Duration = Duration::from_millis(700);
-/// Until writes are acknowledged again, or the measurement has failed.
+/// The time-out for writes to be acknowledged again after a fault.
 const RECOVER_WITHIN: Duration = Duration::from_secs(20);
-/// Between two resets: all that was reset is dialled anew within it.
+/// The interval between resets. It is long enough for all connections to be re-established.
 const RESET_EVERY: Duration = Duration::from_millis(20);
 const CAUSES: [&str; 3] = ["failover", "transfer", "timeout"];
 
@@ -45,8 +46,8 @@ const CAUSES: [&str; 3] = ["failover", "transfer", "timeout"];
 async fn main() -> Result<()> {
     let mut rounds = ROUNDS;
     for (place, given) in std::env::args().skip(1).enumerate() {
-        let known = rounds.get_mut(place).context("at most four numbers")?;
-        *known = given.parse().context("a number of rounds")?;
+        let known = rounds.get_mut(place).context("expected at most four numbers")?;
+        *known = given.parse().context("expected a number of rounds")?;
     }
     println!("| fault | rounds | median ms | p90 ms | max ms | elections won by cause |");
     println!("|---|---:|---:|---:|---:|---|");
@@ -133,7 +134,7 @@ async fn measure(fault: Fault, rounds: usize) -> Result<()> {
     Ok(())
 }
 
-/// Resets all connections of the leader again and again, in both directions, and counts elections.
+/// Repeatedly resets all of the leader's connections, in both directions, and counts elections.
 async fn reset(times: usize) -> Result<()> {
     let cluster = Arc::new(options().breakable_links().start().await?);
     let writers = Writers::start(&cluster).await?;
@@ -207,7 +208,7 @@ fn ms(time: Duration) -> f64 {
     time.as_secs_f64() * 1000.0
 }
 
-/// Waits until all nodes have applied what the leader had written.
+/// Waits until all nodes have applied every entry that is in the leader's log now.
 async fn wait_level(cluster: &Cluster) -> Result<()> {
     let leader = cluster.leader().await?;
     let goal = cluster.metric(leader, "quorate_raft_last_log_index").await?;
@@ -225,7 +226,7 @@ async fn wait_level(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Clients that write without pause.
+/// Clients that write continuously.
 struct Writers {
     shared: Arc<Shared>,
     tasks: JoinSet<Result<()>>,
@@ -234,7 +235,7 @@ struct Writers {
 #[derive(Default)]
 struct Shared {
     stop: AtomicBool,
-    /// When each acknowledgement came, and in which room which text. Held for one push.
+    /// The time, room and text of each acknowledged message. The lock is held for one push.
     acknowledged: Mutex<Vec<(Instant, usize, String)>>,
 }
 
@@ -253,10 +254,10 @@ impl Writers {
         Ok(Self { shared, tasks })
     }
 
-    /// Waits until writes go on after `at`, and answers the longest gap since.
+    /// Waits until writes have resumed after `at`, and returns the longest gap since then.
     async fn gap_around(&self, at: Instant) -> Result<Duration> {
-        // What was under way may still be acknowledged; then the gap comes. It has ended for sure when writes have
-        // gone on for a while.
+        // Writes in flight may still be acknowledged before the gap starts. So the gap is certainly over only when
+        // writes have succeeded for a while.
         tokio::time::sleep(3 * CALM).await;
         eventually("writes are acknowledged again", RECOVER_WITHIN, async || {
             let lately = Instant::now() - CALM;
@@ -270,21 +271,21 @@ impl Writers {
         Ok(self.longest_gap(at))
     }
 
-    /// The longest time without an acknowledgement that ends after `at`.
+    /// Returns the longest time without an acknowledgement since `at`.
     fn longest_gap(&self, at: Instant) -> Duration {
         let times = [vec![at], self.times_since(at)].concat();
         let gaps = times.windows(2).map(|pair| pair[1] - pair[0]);
         gaps.max().unwrap_or_default()
     }
 
-    /// In order: they are taken under the lock.
+    /// Returns the times of the acknowledgements after `from`. They are sorted, because they are taken under the lock.
     fn times_since(&self, from: Instant) -> Vec<Instant> {
         let acknowledged = self.shared.acknowledged.lock().expect("no holder of this lock panics");
         let first = acknowledged.partition_point(|(at, ..)| *at <= from);
         acknowledged[first..].iter().map(|(at, ..)| *at).collect()
     }
 
-    /// Stops them, and looks for all that was acknowledged on every node.
+    /// Stops the writers, and checks that every node has exactly the acknowledged messages. Returns their number.
     async fn stop_and_check(mut self, cluster: &Cluster) -> Result<usize> {
         self.shared.stop.store(true, Ordering::Relaxed);
         while let Some(ended) = self.tasks.join_next().await {
@@ -324,7 +325,7 @@ async fn write(cluster: Arc<Cluster>, shared: Arc<Shared>, number: usize) -> Res
     let path = messages(&room(number));
     let mut at = number % nodes.len();
     let mut text = 0_u64;
-    // The last message is tried until its outcome is known: what was acknowledged is then all that there is.
+    // Retry even the last message until it is acknowledged, so that no message has an unknown outcome.
     while !shared.stop.load(Ordering::Relaxed) {
         text += 1;
         let text = format!("m{text}");

@@ -1,13 +1,14 @@
-//! Measures for docs/PERFORMANCE.md what a user's overview and feed cost, by the number of his rooms; the newest page of a
-//! room that has forgotten nearly all; and sends while many people read. What it prints is Markdown.
+//! Measures three things for docs/PERFORMANCE.md: how the cost of a user's overview and feed depends on their number of
+//! rooms, the cost of the newest page of a room after retention has deleted nearly all its messages, and the cost of
+//! sends while many users send read receipts. Prints Markdown.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example feeds
 //! ```
 //!
-//! QUORATE_BIN names the binary. QUORATE_ROOMS is the number of rooms of the user who has many, and of other people's busy
-//! rooms, 5,000 if it is not set; QUORATE_MESSAGES that of the messages of the forgetful room, 1,000,000; QUORATE_READERS that
-//! of the people who read, 1,000.
+//! QUORATE_BIN names the binary. QUORATE_ROOMS is the number of rooms of the user who has many, and also of other
+//! users' busy rooms (default: 5,000). QUORATE_MESSAGES is the number of messages that retention deletes (default:
+//! 1,000,000). QUORATE_READERS is the number of readers (default: 1,000).
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -22,18 +23,18 @@ use quorate_torture::workload::messages;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// Rooms in which somebody talks, of either user.
+/// The number of active rooms that both users are members of.
 const BUSY: usize = 20;
-/// Requests under way while rooms are made and filled.
+/// Requests in flight while rooms are created and filled.
 const AT_ONCE: usize = 16;
 const REQUESTS: usize = 200;
 const BATCH: usize = 1000;
-/// How long people read and send.
+/// How long users read and send.
 const READING: Duration = Duration::from_secs(60);
-/// Between two receipts of one reader.
+/// The interval between two receipts of one reader.
 const READS_EVERY: Duration = Duration::from_secs(5);
 const SENDERS: usize = 4;
-/// Longer than a leader takes to see that a room has too much.
+/// The time-out for retention to delete the messages. It is longer than the interval of the leader's checks.
 const FORGETS_WITHIN: Duration = Duration::from_secs(300);
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
@@ -58,7 +59,7 @@ fn number(variable: &str, default: usize) -> Result<usize> {
     }
 }
 
-/// Calls 0 to `count`, some at once.
+/// Makes the calls numbered `0..count`, `AT_ONCE` at a time, and expects `status` from each.
 async fn all(cluster: &Cluster, count: usize, status: u16, call: impl Fn(usize) -> Call) -> Result<()> {
     let (leader, next) = (cluster.leader().await?, AtomicUsize::new(0));
     let work = async || {
@@ -73,7 +74,6 @@ async fn all(cluster: &Cluster, count: usize, status: u16, call: impl Fn(usize) 
     try_join_all((0..AT_ONCE).map(|_| work())).await.map(drop)
 }
 
-/// The median of the milliseconds that a call takes, one at a time.
 fn median(times: &mut [f64]) -> f64 {
     times.sort_by(f64::total_cmp);
     times[times.len() / 2]
@@ -103,7 +103,7 @@ async fn many_rooms(cluster: &Cluster, rooms: usize) -> Result<()> {
         .as_str()
         .context("an overview without its position")?
         .to_owned();
-    // As much in each of other people's rooms as in the busy ones of these two.
+    // Send two messages to each of the two users' busy rooms, and to each room of other users.
     all(cluster, 2 * (rooms + BUSY), 201, |number| {
         let number = number % (rooms + BUSY);
         let room = match number.checked_sub(BUSY) {
@@ -134,7 +134,7 @@ async fn many_rooms(cluster: &Cluster, rooms: usize) -> Result<()> {
             let sends = Call::post(messages(&format!("mine-{}", number % BUSY)), &json!({ "text": "now" }));
             let begun = Instant::now();
             let sent = async {
-                // So that he waits already.
+                // Give the long poll time to start waiting.
                 tokio::time::sleep(Duration::from_millis(5)).await;
                 cluster.expect(leader, sends, 201).await
             };
@@ -217,7 +217,7 @@ async fn forgetful_room(cluster: &Cluster, total: usize) -> Result<()> {
     Ok(())
 }
 
-/// Sends to a room of many members, while they read it and while they do not.
+/// Measures sends to a room with many members, first without and then with their read receipts.
 async fn reading(cluster: &Cluster, readers: usize) -> Result<()> {
     let reader = |number: usize| format!("reader-{number}");
     all(cluster, readers, 201, |number| {
@@ -287,7 +287,7 @@ async fn read_until(
     last: &AtomicUsize,
 ) -> Result<()> {
     let leader = cluster.leader().await?;
-    // Not all at once.
+    // Stagger the readers.
     tokio::time::sleep(READS_EVERY.mul_f64(number as f64 % 100.0 / 100.0)).await;
     while !over.load(Ordering::Relaxed) {
         let read = last.load(Ordering::Relaxed);

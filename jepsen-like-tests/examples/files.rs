@@ -1,5 +1,5 @@
-//! Measures the upload and the download of 1 GiB, for docs/PERFORMANCE.md: the time, and how far the memory of each node
-//! rises meanwhile. What it prints is Markdown.
+//! Measures the time to upload and download 1 GiB, and how much each node's memory grows meanwhile. Prints Markdown for
+//! docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example files
@@ -32,7 +32,7 @@ async fn main() -> Result<()> {
         .json()?;
     let id = uploaded["id"].as_str().context("the file has no id")?;
     let came = measure(&cluster, "download", uploads::download(id), 200).await?;
-    ensure!(came.body == bytes, "other bytes came back");
+    ensure!(came.body == bytes, "the download differs from the upload");
     Ok(())
 }
 
@@ -57,10 +57,10 @@ async fn measure(cluster: &Cluster, what: &str, call: Call, status: u16) -> Resu
     Ok(answer)
 }
 
-/// From the kernel: the nodes' own metric is up to a second old.
+/// Returns each node's resident bytes. Reads them from the kernel, because the nodes' metric is up to a second old.
 fn resident(cluster: &Cluster) -> Result<Vec<f64>> {
     let of = |id| {
-        let process = cluster.node(id).process().id().context("a node has ended")?;
+        let process = cluster.node(id).process().id().context("a node has exited")?;
         let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
         let kib = status
             .lines()

@@ -1,14 +1,15 @@
-//! Measures what sending and paging cost as rooms grow and become many, for docs/PERFORMANCE.md: the same requests in
-//! a store with one room of ten million messages, then in one of ten thousand rooms of a thousand each, in turn with one of a
-//! single room of a thousand; and by members and by size. Also disk, memory, restart and catching up. What it prints is Markdown.
+//! Measures how the cost of sends and page reads changes as rooms grow in size and number. Runs the same requests
+//! against a store with one room of ten million messages, then against a store with ten thousand rooms of a thousand
+//! messages. Each alternates with a baseline store that has one room of a thousand. Also measures sends by member count
+//! and text size, and disk, memory, restart and catch-up. Prints Markdown for docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example growth
 //! ```
 //!
-//! QUORATE_BIN names the binary, QUORATE_TEST_LOGS a folder of real logs (`*.raw.txt`) of whose lines the messages are
-//! made; without it an invented conversation is. QUORATE_MESSAGES is the number of messages of the large stores,
-//! 10,000,000 if it is not set; QUORATE_NODES that of the nodes, 3 or 5. No figure is extrapolated.
+//! QUORATE_BIN names the binary. QUORATE_TEST_LOGS names a folder of real logs (`*.raw.txt`) whose lines become the
+//! messages; without it, an invented conversation is used. QUORATE_MESSAGES is the number of messages in each large
+//! store (default: 10,000,000). QUORATE_NODES is the number of nodes, 3 or 5. No figure is extrapolated.
 
 use std::collections::HashSet;
 use std::ops::Range;
@@ -25,24 +26,24 @@ use serde_json::{Value, json};
 
 const MESSAGES: usize = 10_000_000;
 const ROOMS: usize = 10_000;
-/// Of the room that all others are compared with.
+/// The number of messages in the baseline room.
 const SMALL: usize = 1000;
 const BATCH: usize = 1000;
-/// Batches under way while a store is filled.
+/// Batches in flight while a store is filled.
 const FILLERS: usize = 8;
-/// Requests of each kind, one at a time, and in how many rounds two stores are asked in turn.
+/// The number of requests of each kind. They are sent one at a time, alternating between two stores `ROUNDS` times.
 const REQUESTS: usize = 400;
 const ROUNDS: usize = 10;
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
 const MEMBERS: [usize; 3] = [1, 100, 10_000];
 const TEXT_BYTES: [usize; 4] = [16, 256, 4096, 65_536];
-/// What a follower misses while it is down.
+/// The number of messages that a follower misses while it is down.
 const MISSED: usize = 200_000;
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
     let total = number("QUORATE_MESSAGES", MESSAGES)?;
-    ensure!(total >= ROOMS, "QUORATE_MESSAGES: at least {ROOMS}, one a room");
+    ensure!(total >= ROOMS, "QUORATE_MESSAGES: must be at least {ROOMS}, one per room");
     let nodes = number("QUORATE_NODES", 3)?;
     let (source, name) = lines()?;
     let texts: Vec<String> = source
@@ -107,7 +108,7 @@ impl Store {
         })
     }
 
-    /// Another one for each number, as long as there are others.
+    /// Returns a room for the request number. Consecutive numbers get different rooms until all rooms are used.
     fn room(&self, number: usize) -> &str {
         &self.rooms[number * 7919 % self.rooms.len()]
     }
@@ -115,8 +116,8 @@ impl Store {
 
 type Request = fn(&Store, usize) -> Call;
 
-/// What is measured of a store, and the number of the first request, which chooses the rooms: kinds that begin elsewhere have rooms of their own, if there are enough, and ask them for
-/// the first time since they were filled.
+/// Each kind of request: its title, its builder, and its first request number. The number chooses the rooms. If there
+/// are enough rooms, a kind with a new first number reads rooms that were not touched since they were filled.
 const KINDS: [(&str, Request, usize); 5] = [
     ("send", send_to_room, 0),
     ("last page", last_page, REQUESTS),
@@ -138,8 +139,8 @@ fn page_in_the_middle(store: &Store, number: usize) -> Call {
     Call::get(format!("{}?limit=50&after={after}", messages(store.room(number))))
 }
 
-/// Medians in milliseconds of the stores, which are asked in turn: what a request takes may change by half from one minute to
-/// the next, as the disk does.
+/// Returns each store's median latency in milliseconds. Alternates between the stores, because the disk's speed can
+/// change latencies by half from one minute to the next.
 async fn in_turn(stores: [&Store; 2], call: Request, first: usize) -> Result<[f64; 2]> {
     let mut times = [Vec::new(), Vec::new()];
     for round in 0..ROUNDS {
@@ -159,7 +160,7 @@ fn number(variable: &str, default: usize) -> Result<usize> {
     }
 }
 
-/// Makes the rooms and sends so many messages to each, in batches; the bytes of their texts.
+/// Creates the rooms, and sends `each` messages to every room in batches. Returns the total bytes of text.
 async fn fill(store: &Store, texts: &[String], each: usize) -> Result<usize> {
     let Store { cluster, rooms, middle } = store;
     middle.store(each / 2, Ordering::Relaxed);
@@ -198,7 +199,7 @@ fn send(room: &str, text: &str) -> Call {
     Call::post(messages(room), &json!({ "text": text }))
 }
 
-/// The milliseconds that the calls take at the leader, one at a time; the first quarter of them left out.
+/// Makes the calls at the leader, one at a time, and returns their milliseconds. Drops the first quarter as warm-up.
 async fn sample(cluster: &Cluster, numbers: Range<usize>, call: impl Fn(usize) -> Call) -> Result<Vec<f64>> {
     let leader = cluster.leader().await?;
     let warm_up = numbers.len() / 4;
@@ -221,7 +222,7 @@ fn median(mut times: Vec<f64>) -> f64 {
     times[times.len() / 2]
 }
 
-/// Sends of a member to rooms with few and with many members.
+/// Measures one member's sends to rooms with few and with many members.
 async fn members(cluster: &Cluster) -> Result<()> {
     let leader = cluster.leader().await?;
     let (most, next) = (MEMBERS[MEMBERS.len() - 1], AtomicUsize::new(0));
@@ -265,7 +266,7 @@ async fn text_sizes(cluster: &Cluster) -> Result<()> {
     Ok(())
 }
 
-/// Memory, disk, restart and catching up of a store that is full.
+/// Measures memory, disk, restart and catch-up for a filled store.
 async fn standing(store: &Store, texts: &[String], bytes: usize) -> Result<()> {
     let cluster = &store.cluster;
     ensure!(snapshots(cluster).await?, "this build takes no snapshots on demand");
@@ -303,7 +304,7 @@ async fn standing(store: &Store, texts: &[String], bytes: usize) -> Result<()> {
     Ok(())
 }
 
-/// How long a node needs from its start until it has all that the leader has.
+/// Restarts a node, and returns how long it takes to catch up with the leader.
 async fn back(cluster: &Cluster, node: u64) -> Result<Duration> {
     let position = cluster
         .expect(cluster.leader().await?, Call::get("/v1/rooms?limit=1"), 200)

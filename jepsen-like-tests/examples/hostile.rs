@@ -1,12 +1,12 @@
-//! Measures what a normal client notices of hostile ones, for docs/PERFORMANCE.md: the latency of sends and
-//! reads and the memory of the node that is attacked, before, during and after. Three nodes, the crowd and
-//! the client share this machine. What it prints is Markdown.
+//! Measures how hostile clients affect a normal one: the latency of sends and reads, and the attacked node's memory
+//! before, during and after the attack. Three nodes, the hostile crowd and the normal client share this machine. Prints
+//! Markdown for docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example hostile
 //! ```
 //!
-//! QUORATE_BIN names the binary. Each crowd attacks by itself, then all at once.
+//! QUORATE_BIN names the binary. Each crowd attacks alone, then all attack together.
 
 use std::time::{Duration, Instant};
 
@@ -18,11 +18,11 @@ use quorate_torture::workload::messages;
 use serde_json::json;
 
 const WITHIN: Duration = Duration::from_secs(60);
-/// How long is measured without a crowd.
+/// How long to measure without a crowd.
 const CALM: Duration = Duration::from_secs(10);
-/// A node gives freed memory back every five seconds; what a crowd leaves is looked at after this.
+/// The delay before memory is measured after an attack. A node releases freed memory every five seconds.
 const SETTLE: Duration = Duration::from_secs(8);
-/// A client that asks as fast as it can would itself be most of the load.
+/// The pause between the normal client's requests. Without it, that client would be most of the load.
 const PAUSE: Duration = Duration::from_millis(5);
 
 const NOBODY: Crowd = Crowd {

@@ -1,13 +1,13 @@
-//! Measures one room with a million messages, for docs/PERFORMANCE.md: import, memory, disk, restart and
-//! pages, on three nodes on this machine. What it prints is Markdown.
+//! Measures import, memory, disk, restart and page reads for one room with a million messages, on three local nodes.
+//! Prints Markdown for docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example million
 //! ```
 //!
-//! QUORATE_BIN names the binary, QUORATE_TEST_LOGS a folder of real logs (`*.raw.txt`) of which the room is
-//! made, repeated until it has so many lines; without it an invented conversation is. QUORATE_LINES is
-//! their number, 1,000,000 if it is not set. No figure is extrapolated.
+//! QUORATE_BIN names the binary. QUORATE_LINES is the number of messages (default: 1,000,000). QUORATE_TEST_LOGS names
+//! a folder of real logs (`*.raw.txt`), which are repeated to fill the room; without it, an invented conversation is
+//! used. No figure is extrapolated.
 
 use std::fs;
 use std::io::Write;
@@ -25,7 +25,7 @@ const ROOM: &str = "million";
 const LINES: usize = 1_000_000;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(3600);
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(120);
-/// Requests of each kind for a page.
+/// The number of requests for each kind of page read.
 const REQUESTS: usize = 200;
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
@@ -55,7 +55,7 @@ async fn main() -> Result<()> {
         .expect(1, Call::get(format!("/v1/rooms/{ROOM}")), 200)
         .await?
         .json()?;
-    ensure!(room["last_seq"] == lines, "the room is not whole: {room}");
+    ensure!(room["last_seq"] == lines, "the room is incomplete: {room}");
     fs::remove_file(&log)?;
     println!("| import | |\n|---|---|");
     println!("| seconds | {:.1} |", took.as_secs_f64());
@@ -108,7 +108,7 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-/// Writes a log of so many lines, and answers with its size and where it is from.
+/// Writes a chat log with `lines` lines. Returns its size and a description of its source.
 fn write_log(path: &Path, lines: usize) -> Result<(u64, String)> {
     let (source, name) = lines_of_chat()?;
     let mut file = std::io::BufWriter::new(fs::File::create(path)?);
@@ -120,7 +120,7 @@ fn write_log(path: &Path, lines: usize) -> Result<(u64, String)> {
     Ok((fs::metadata(path)?.len(), format!("{name} from {} lines", source.len())))
 }
 
-/// Median and 99th percentile in milliseconds, one request at a time.
+/// Requests the page repeatedly, one request at a time. Returns the median and 99th percentile in milliseconds.
 async fn pages(cluster: &Cluster, node: u64, path: &str) -> Result<(f64, f64)> {
     let mut times = Vec::new();
     for _ in 0..REQUESTS {

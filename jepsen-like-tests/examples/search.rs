@@ -1,12 +1,12 @@
-//! Measures search over a million messages, for docs/PERFORMANCE.md: the time to build the index, its size, and how long
-//! queries take, on one node. What it prints is Markdown.
+//! Measures search over a million messages on one node: the time to build the index, its size, and the latency of
+//! queries. Prints Markdown for docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example search
 //! ```
 //!
-//! QUORATE_BIN names the binary, QUORATE_TEST_LOGS a folder of real logs (`*.raw.txt`), which are repeated; without it an
-//! invented conversation is. QUORATE_LINES is the number of messages, 1,000,000 if it is not set.
+//! QUORATE_BIN names the binary. QUORATE_LINES is the number of messages (default: 1,000,000). QUORATE_TEST_LOGS names
+//! a folder of real logs (`*.raw.txt`), which are repeated; without it, an invented conversation is used.
 
 use std::collections::{BTreeSet, HashSet};
 use std::time::{Duration, Instant};
@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 const LINES: usize = 1_000_000;
 const ROOMS: usize = 20;
 const BATCH: usize = 1000;
-/// Of each kind, one at a time.
+/// The number of queries of each kind. They are sent one at a time.
 const REQUESTS: usize = 200;
 const PATIENCE: Duration = Duration::from_secs(600);
 
@@ -76,7 +76,7 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-/// What follows the time and the nick.
+/// Returns the text of an IRC log line, without the time and the nick.
 fn said(line: &[u8]) -> Option<String> {
     let line = String::from_utf8_lossy(line);
     let (_, text) = line.split_once("> ")?;
@@ -100,14 +100,14 @@ async fn fill(cluster: &Cluster, texts: &[String], count: usize) -> Result<usize
 }
 
 async fn complete(cluster: &Cluster) -> Result<()> {
-    // A query without words takes no time from the building.
+    // Poll with a query that has no words, so that polling does not slow down indexing.
     eventually("the index is built", PATIENCE, async || {
         search(cluster, "-", "").await.map(drop)
     })
     .await
 }
 
-/// How long a complete answer took, and its number of results.
+/// Runs a query, and returns its latency and its number of results. Fails if the response is incomplete.
 async fn search(cluster: &Cluster, query: &str, rest: &str) -> Result<(Duration, usize)> {
     let call = Call::get(format!("/v1/search?q={}{rest}", encoded(query)));
     let answer = cluster.expect(1, call, 200).await?;

@@ -1,5 +1,5 @@
-//! Measures acknowledged messages a second over WebSockets beside plain HTTP, for docs/PERFORMANCE.md. Three nodes and
-//! the clients share this machine, and all clients talk to the leader. What it prints is Markdown.
+//! Compares acknowledged messages per second over WebSockets and over plain HTTP. Three nodes and the clients share
+//! this machine, and all clients talk to the leader. Prints Markdown for docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example ws [SECONDS]
@@ -21,9 +21,9 @@ use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-/// Of each message's text.
+/// The size of each message's text.
 const TEXT_BYTES: usize = 256;
-/// Before it is counted.
+/// How long the load runs before counting starts.
 const WARM_UP: Duration = Duration::from_secs(1);
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
@@ -52,7 +52,7 @@ async fn main() -> Result<()> {
     Ok(())
 }
 
-/// What is counted of a run.
+/// The measured part of a run.
 struct Window {
     lasts: Duration,
 }
@@ -67,7 +67,7 @@ impl Window {
     }
 }
 
-/// How long each acknowledged message took, of those that were answered in the window.
+/// The latencies of the messages that were acknowledged during the window.
 type Times = Vec<Duration>;
 
 fn report(name: &str, mut times: Times, window: &Window) {
@@ -123,8 +123,8 @@ struct Head<'a> {
     type_: &'a str,
 }
 
-/// Whatever is answered is followed by another message under the same id; those that were answered together go out
-/// together.
+/// Keeps `in_flight` sends in flight on one socket. Each response is followed by a new message with the same id. New
+/// messages for responses that arrived together are flushed together.
 async fn one_socket(
     mut stream: WebSocketStream<TcpStream>,
     in_flight: usize,
@@ -149,7 +149,7 @@ async fn one_socket(
         stream.flush().await?;
         let mut next = stream.next().await;
         loop {
-            let answer = next.context("the node has ended the socket")??;
+            let answer = next.context("the node has closed the socket")??;
             if let Message::Text(answer) = answer {
                 let Head {
                     id: Some(id),

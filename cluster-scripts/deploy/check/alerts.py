@@ -1,5 +1,5 @@
-"""Holds the alerts against a real node and the documentation: each metric that they name is on `/metrics`, each runbook is
-a section of docs/OPERATIONS.md, the table in docs/operations/alarms.md has each alert, and alerts-test.yaml tries each.
+"""Checks the alerts against real nodes and the documentation. Each metric must exist on `/metrics`, each runbook must be
+a section of docs/OPERATIONS.md, and each alert must appear in docs/operations/alarms.md and in alerts-test.yaml.
 
     alerts.py PORT PORT PORT
 """
@@ -10,12 +10,12 @@ import sys
 import proxies
 import web
 
-# Prometheus makes the first itself. The others are only on nodes with TLS, which these are not.
+# Metrics that the test nodes do not export: Prometheus creates `up`, and the others exist only with TLS.
 NOT_HERE = {"up", "quorate_tls_certificate_expires_timestamp_seconds", "quorate_tls_files_rejected"}
 
 
 def anchors(markdown):
-    """As GitHub makes them of headings."""
+    """Returns the anchors that GitHub generates for the headings."""
     headings = re.findall(r"^#+ (.*)$", markdown, re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).strip().replace(" ", "-") for heading in headings}
 
@@ -42,11 +42,11 @@ def main(*ports):
     wrong = [f"no node has the metric {name}" for name in sorted(named - shown - NOT_HERE)]
     wrong += [f"there is no {runbook}" for runbook in runbooks if runbook not in known]
     wrong += [f"the chapter Alarms does not say what to do about {alert}" for alert in alerts if f"`{alert}`" not in table]
-    wrong += [f"alerts-test.yaml does not try {alert}" for alert in alerts if f"alertname: {alert}\n" not in tests]
+    wrong += [f"alerts-test.yaml does not test {alert}" for alert in alerts if f"alertname: {alert}\n" not in tests]
     wrong += [f"there is no alert {name}" for name in re.findall(r"`(Quorate\w+)`", table) if name not in alerts]
     assert len(runbooks) == len(alerts) > 0, "an alert has no runbook"
     assert not wrong, "\n".join(wrong)
-    print(f"{len(alerts)} alerts name {len(named)} metrics, and what to do")
+    print(f"{len(alerts)} alerts use {len(named)} metrics, and each has a runbook")
 
 
 if __name__ == "__main__":

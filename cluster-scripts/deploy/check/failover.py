@@ -1,10 +1,10 @@
-"""What a lost leader costs clients that know only the proxy's address: the longest that one of them waited for a write, for
-a read, and for the next event of a stream. It is measured and printed; what fails is a client that does not go on.
+"""Measures how losing the leader affects clients behind a proxy. Prints the longest wait for a write, for a read and for
+the next event of a stream. Fails only if a client does not recover.
 
     failover.py kill|pause FOLDER CERTIFICATE CLUSTER ROUNDS PORT PORT PORT
 
-CLUSTER is the folder of the nodes that `cluster up` has started. A killed process is noticed at once; one that is paused
-keeps its connections and answers nothing, so that only health checks find it.
+CLUSTER is the folder of the nodes that `cluster up` started. A killed process is noticed at once. A paused one keeps
+its connections open and answers nothing, so only health checks detect it.
 """
 
 import http.client
@@ -20,21 +20,21 @@ import proxies
 import web
 
 CLIENTS = 4
-# Of each client, before the leader goes and after that.
+# The number of responses that each client must get before the fault, and again after it.
 ANSWERS = 20
-# Caddy sends a node that hangs nothing new, but never ends what that node has already. So its clients have to give up by
-# themselves, as the manual says. HAProxy must do without that.
+# Caddy sends no new requests to a hanging node, but never aborts those in progress. So its clients need their own
+# time-out, as the manual says. HAProxy must work without one.
 CADDY_CLIENT_TIMEOUT_S = 5
 
 
 class Clients:
-    """Writers, readers and one stream. Each repeats what failed, a write with the same key, as an app would."""
+    """Writers, readers and one stream. Each retries after a failure, as an app would. Writes reuse their key."""
 
     def __init__(self, port, certificate, room, timeout):
         self.timeout = timeout
         self.port, self.certificate, self.path = port, certificate, f"/v1/rooms/{room}"
         self.over = threading.Event()
-        # Of each client: when it began to wait, and when it had its answer.
+        # For each client, the start and end time of every wait.
         self.waited = {"write": [[] for _ in range(CLIENTS)], "read": [[] for _ in range(CLIENTS)], "stream": [[]]}
         work = {"write": self.write, "read": self.read, "stream": self.follow}
         self.threads = [
@@ -86,14 +86,14 @@ class Clients:
             time.sleep(0.01)
 
     def longest(self, since):
-        """The longest wait of each kind that ended later than `since`, in seconds."""
+        """Returns the longest wait of each kind that ended after `since`, in seconds."""
         return {
             kind: max(end - began for waits in clients for began, end in waits if end > since)
             for kind, clients in self.waited.items()
         }
 
     def wait_for_answers(self, since):
-        """Until each client has got answers to some requests that it began after `since`."""
+        """Waits until each client has got responses to ANSWERS requests that it began after `since`."""
         clients = [waits for one in self.waited.values() for waits in one]
         web.wait_for(
             "all clients get answers",
@@ -102,7 +102,7 @@ class Clients:
 
     def stop(self):
         self.over.set()
-        # One more event, which ends the stream's thread.
+        # Send one more event, so that the stream's thread wakes up and exits.
         self.client().ask("POST", self.path + "/messages", {"text": "!"})
         for thread in self.threads:
             thread.join()

@@ -1,5 +1,5 @@
-"""What apps need of a proxy in front of the nodes, tried with each of ours: streams, WebSockets, long polls, the
-caller's address, hooks, backups, and that no write is sent twice. Nodes listen on the ports that are given.
+"""Tests each of our proxy configurations for what apps need: streams, WebSockets, long polls, the caller's address, hooks,
+backups, and that no write is sent twice. The nodes must be listening on the given ports.
 
     fronts.py FOLDER CERTIFICATE PORT PORT PORT
 """
@@ -19,14 +19,14 @@ import time
 import proxies
 import web
 
-# What is sent without a key. nginx has a place of its own for locks.
+# Writes that are sent without an idempotency key. Locks are included because nginx has a separate location for them.
 WRITES = [("POST", "/write"), ("PUT", "/write"), ("PUT", "/v1/locks/nightly"), ("PATCH", "/write"), ("DELETE", "/write")]
-# A long poll has begun by then.
+# The delay before sending a message, so that the long poll is already waiting.
 LATER_S = 0.3
 
 
 def stream(client, sender, room):
-    """How long an event takes. One that waits for a buffer never comes."""
+    """Returns how long an event takes to arrive. If the proxy buffers the stream, it never arrives."""
     answer = client.open("GET", f"/v1/rooms/{room}/stream?after=0")
     assert answer.status == 200, answer.status
     following = web.events(answer)
@@ -47,7 +47,7 @@ def websocket(client, sender, room):
 
 
 def long_poll(client, sender, room):
-    """How long an event takes."""
+    """Returns how long an event takes to arrive."""
     position = client.must("GET", "/v1/overview")["position"]
     nothing = client.must("GET", f"/v1/sync?position={position}&wait_ms=1500")
     assert nothing["events"] == []
@@ -62,7 +62,7 @@ def long_poll(client, sender, room):
 
 
 def large_file(client):
-    """Larger than any other body may be."""
+    """Uploads and downloads a file that exceeds the size limit for other request bodies."""
     content = {"text": "x" * (5 << 20)}
     file = client.must("POST", "/v1/files", content)
     link = client.must("POST", f"/v1/files/{file['id']}/link")
@@ -70,13 +70,13 @@ def large_file(client):
 
 
 def incoming_hook(client, port, room):
-    """Its URL leads through the proxy."""
+    """Checks that the URL of a new incoming hook points to the proxy."""
     url = client.must("POST", f"/v1/rooms/{room}/incoming", {"name": "builds"})["url"]
     assert url.startswith(f"https://127.0.0.1:{port}/in/"), url
 
 
 def commands(proxy, folder, nodes):
-    """Those that need one particular node. They know only the proxy's address, and need a certificate of an authority."""
+    """Runs the commands that need one particular node through the proxy. They require a CA-signed certificate."""
     folder.mkdir()
 
     def quorate(*words, **env):
@@ -93,11 +93,11 @@ def commands(proxy, folder, nodes):
 
 
 def closed(client):
-    assert client.ask("GET", "/metrics")[0] == 404, "everybody may read the metrics"
+    assert client.ask("GET", "/metrics")[0] == 404, "the proxy exposes /metrics"
 
 
 class Dying(http.server.BaseHTTPRequestHandler):
-    """Takes each request, and dies of it. Only probes and the question who asks are answered, and /leader as by a follower."""
+    """A fake node that reads a request and hangs up. It answers only the probes, /who, and /leader (as a follower)."""
 
     protocol_version = "HTTP/1.1"
 
@@ -121,14 +121,14 @@ class Dying(http.server.BaseHTTPRequestHandler):
 
 
 class Node(http.server.ThreadingHTTPServer):
-    # Proxies end their probes as they like.
+    # Ignore errors, because proxies may close the connections of their health checks abruptly.
     def handle_error(self, *_):
         pass
 
 
 @contextlib.contextmanager
 def dying_nodes():
-    """Their ports, and a list of the requests of which they died."""
+    """Starts three fake nodes. Yields their ports, and a list of the requests that they left unanswered."""
     servers, taken = [Node(("127.0.0.1", 0), Dying) for _ in range(3)], []
     for server in servers:
         server.taken = taken
@@ -140,14 +140,14 @@ def dying_nodes():
 
 
 def address(port, certificate):
-    """Nodes hear where a client is, and nothing that it says of that itself."""
+    """Checks that nodes receive the client's real address, and not one that the client claims."""
     client = web.Client(port, certificate, source="127.0.0.2")
     _, said = client.ask("GET", "/who", X_Forwarded_For="192.0.2.1", Forwarded="for=192.0.2.1")
     assert said == {"X-Forwarded-For": ["127.0.0.2"], "Forwarded": None}, said
 
 
 def refusals(port, certificate):
-    """Nodes that answer 503 are not taken for dead: anybody can ask for that, with a short time-out or the path /leader."""
+    """Checks that a 503 does not mark a node as down. Any client can provoke one with a short time-out or /leader."""
     client = web.Client(port, certificate)
     for _ in range(6):
         statuses = [client.ask("GET", path)[0] for path in ("/leader", "/who")]
@@ -155,7 +155,7 @@ def refusals(port, certificate):
 
 
 def repetitions(proxy, times_sent):
-    """No write that may have arrived is sent again, unless the node would recognise it."""
+    """Checks that a write that may have reached a node is retried only if it has an idempotency key."""
     for method, path in WRITES:
         count = times_sent(method, path)
         assert count == 1, f"{method} {path} was sent {count} times"
@@ -172,7 +172,7 @@ def with_dying_nodes(proxy, folder, certificate):
         runs = itertools.count()
 
         def times_sent(method, path, **headers):
-            """How often one request reaches a node. The proxy is new each time: the last one takes some nodes for dead."""
+            """Returns how often one request reaches a node. Uses a new proxy, as the last one marked some nodes as down."""
             taken.clear()
             with proxy.run(folder / f"{proxy.name}-dying-{next(runs)}", certificate, nodes) as port:
                 body = None if method == "GET" else {"text": "once"}
@@ -184,7 +184,7 @@ def with_dying_nodes(proxy, folder, certificate):
 
 
 def with_nodes(proxy, folder, certificate, nodes):
-    """How long events take in a stream and in a long poll."""
+    """Runs the checks that need real nodes. Returns how long an event takes in a stream and in a long poll."""
     room, reader = f"room-{proxy.name}", f"reader-{proxy.name}"
     root = web.Client(nodes[0])
     root.must("POST", "/v1/users", {"user": reader})
@@ -212,7 +212,7 @@ def try_out(proxy, folder, certificate, nodes):
 
 def main(folder, certificate, *nodes):
     nodes = [int(port) for port in nodes]
-    # Most of the time they wait.
+    # Test the proxies in parallel, because the checks spend most of their time waiting.
     with concurrent.futures.ThreadPoolExecutor() as pool:
         for said in pool.map(lambda proxy: try_out(proxy, pathlib.Path(folder), certificate, nodes), proxies.ALL):
             print(said)

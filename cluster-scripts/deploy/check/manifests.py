@@ -1,5 +1,5 @@
-"""Runs the commands that are written in the manifests against real nodes: the health check of the image, and what a pod does
-before it stops. Needs PyYAML.
+"""Runs the commands in the manifests against real nodes: the image's health check and the pod's preStop hook.
+Needs PyYAML.
 
     manifests.py BINARY FOLDER PORT PORT PORT
 """
@@ -17,7 +17,7 @@ import yaml
 
 
 def run(command, port, folder):
-    """Runs it where a node listens on `port`. In containers that is 7101."""
+    """Runs the command with `port` in place of 7101, the port in containers. Returns its exit code."""
     assert any("127.0.0.1/7101" in word for word in command), command
     command = [word.replace("127.0.0.1/7101", f"127.0.0.1/{port}").replace("sleep 5", "") for word in command]
     environment = os.environ | {"PATH": f"{folder}:{os.environ['PATH']}", "QUORATE_ENDPOINTS": f"http://127.0.0.1:{port}"}
@@ -26,7 +26,7 @@ def run(command, port, folder):
 
 def leader(ports):
     leads = []
-    web.wait_for("somebody leads", lambda: leads.extend(p for p in ports if web.Client(p).ask("GET", "/leader")[0] == 200) or leads)
+    web.wait_for("there is a leader", lambda: leads.extend(p for p in ports if web.Client(p).ask("GET", "/leader")[0] == 200) or leads)
     return leads[0]
 
 
@@ -36,8 +36,8 @@ def main(binary, folder, *ports):
 
     image = (proxies.DEPLOY / "Dockerfile").read_text().replace("\\\n", "")
     health = json.loads(re.search(r"^HEALTHCHECK .*? CMD (.*)$", image, re.MULTILINE)[1])
-    assert run(health, ports[0], folder) == 0, "a living node is called dead"
-    assert run(health, web.free_port(), folder) != 0, "a dead node is called alive"
+    assert run(health, ports[0], folder) == 0, "the health check fails for a running node"
+    assert run(health, web.free_port(), folder) != 0, "the health check passes for a dead node"
 
     parts = yaml.safe_load_all((proxies.DEPLOY / "kubernetes.yaml").read_text())
     pod = next(part for part in parts if part["kind"] == "StatefulSet")["spec"]["template"]["spec"]
@@ -45,10 +45,10 @@ def main(binary, folder, *ports):
     first = leader(ports)
     assert run(before_stop, first, folder) == 0
     second = leader(ports)
-    assert second != first, "a pod stops as the leader"
+    assert second != first, "the preStop hook did not transfer leadership"
     follower = next(port for port in ports if port != second)
     run(before_stop, follower, folder)
-    assert leader(ports) == second, "a follower that stops changes the leader"
+    assert leader(ports) == second, "a follower's preStop hook changed the leader"
     print("the health check of the image and the pre-stop of the pods do what they should")
 
 

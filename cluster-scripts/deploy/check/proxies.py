@@ -14,7 +14,7 @@ NODES = [f"10.0.0.{n}:7101" for n in (1, 2, 3)]
 class Proxy:
     """One proxy in front of three nodes, which are given by their ports."""
 
-    # The writes that it sends again, at another node, if they have an Idempotency-Key.
+    # The write methods that the proxy retries on another node if the request has an Idempotency-Key.
     repeats_with_key = ()
 
     @contextlib.contextmanager
@@ -39,7 +39,7 @@ class Proxy:
             process.wait()
 
     def answers(self, process, folder, port, certificate):
-        assert process.poll() is None, f"{self.name} has ended:\n{(folder / 'log').read_text()}"
+        assert process.poll() is None, f"{self.name} has exited:\n{(folder / 'log').read_text()}"
         with contextlib.suppress(OSError):
             return web.Client(port, certificate, timeout=1).ask("GET", "/livez")[0] == 200
 
@@ -88,7 +88,7 @@ class Caddy(Proxy):
         return ["caddy", "run", "--config", self.file, "--adapter", "caddyfile"]
 
     def replaced(self, port, certificate):
-        # With a certificate of its own, Caddy asks nobody for one.
+        # Give Caddy a certificate, so that it does not request one from a certificate authority.
         return {r"^chat\.example\.org \{": f"https://127.0.0.1:{port} {{\n\ttls {certificate} {certificate}"}
 
     def around(self, folder, text):

@@ -1,4 +1,4 @@
-"""Plays systemd for three nodes: listens on their notify sockets while they are started one after another, stopped and
+"""Imitates systemd for three nodes: listens on their notify sockets while they are started one after another, stopped and
 restarted.
 
     supervisor.py BINARY FOLDER
@@ -38,14 +38,14 @@ class Node:
             self.process = subprocess.Popen(self.command, env=environment, stdout=log, stderr=log)
 
     def hears(self, *words):
-        """Waits for a message that has all of the words."""
+        """Waits for a message that contains all of the words."""
         heard = []
         while not (heard and all(word in heard[-1] for word in words)):
             try:
                 heard.append(self.socket.recv(4096).decode())
             except TimeoutError:
                 log = self.log.read_text()
-                raise AssertionError(f"never {words}, only {set(heard)}; the node's log:\n{log}") from None
+                raise AssertionError(f"no message had {words}, got only {set(heard)}; the node's log:\n{log}") from None
 
     def is_ready(self):
         with contextlib.suppress(OSError):
@@ -63,7 +63,7 @@ def main(binary, folder):
     try:
         for node in nodes[:2]:
             node.start()
-            # Whoever starts them one by one must not wait for the third.
+            # The first two nodes must report READY=1 without the third, or starting them one by one would block.
             node.hears("READY=1", "STATUS=not ready: the cluster is not initialised yet")
         nodes[2].start()
         for node in nodes:
@@ -72,7 +72,7 @@ def main(binary, folder):
         follower.stop()
         follower.start()
         follower.hears("READY=1")
-        assert follower.is_ready(), "a restarted node has said too early that it is ready"
+        assert follower.is_ready(), "a restarted node reported READY=1 before it was ready"
         heard = []
         for _ in range(4):
             follower.hears("WATCHDOG=1")
@@ -85,7 +85,7 @@ def main(binary, folder):
             if hasattr(node, "process"):
                 node.process.kill()
                 node.process.wait()
-    print(f"systemd hears when nodes are ready, alive (after {longest:.2f} s; it waits {WATCHDOG_US / 1e6} s) and stopping")
+    print(f"systemd is notified when nodes are ready, alive (after {longest:.2f} s; it waits {WATCHDOG_US / 1e6} s) and stopping")
 
 
 if __name__ == "__main__":

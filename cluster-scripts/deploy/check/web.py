@@ -1,4 +1,4 @@
-"""HTTP as a person's device speaks it: one address, TLS, streams and WebSockets. Only the standard library."""
+"""A minimal HTTP client for one address, with TLS, event streams and WebSockets. Uses only the standard library."""
 
 import base64
 import contextlib
@@ -15,7 +15,7 @@ TIMEOUT_S = 20
 
 
 class Client:
-    """Keeps one connection. `source` is the address that it comes from."""
+    """A client with one persistent connection. `source` is its local address."""
 
     def __init__(self, port, certificate=None, source="127.0.0.1", user=None, timeout=TIMEOUT_S):
         common = {"timeout": timeout, "source_address": (source, 0)}
@@ -27,7 +27,7 @@ class Client:
         self.headers = {"X-Quorate-User": user} if user else {}
 
     def open(self, method, path, body=None, **headers):
-        """The answer, of which only the head was read."""
+        """Sends a request, and returns the response with its body unread."""
         headers = {name.replace("_", "-"): value for name, value in headers.items()} | self.headers
         if body is not None:
             headers["Content-Type"] = "application/json"
@@ -40,7 +40,7 @@ class Client:
             raise
 
     def ask(self, method, path, body=None, **headers):
-        """The status and the body, read as JSON where it is JSON."""
+        """Sends a request, and returns the status and the body, which is parsed if it is JSON."""
         answer = self.open(method, path, body, **headers)
         text = answer.read()
         try:
@@ -50,7 +50,7 @@ class Client:
 
     def must(self, method, path, body=None, **headers):
         status, answer = self.ask(method, path, body, **headers)
-        # On a busy machine a leader may be replaced at any time.
+        # Retry, because on a busy machine the leader may change at any time.
         while status == 503 and answer["outcome"] == "not_applied":
             time.sleep(0.05)
             status, answer = self.ask(method, path, body, **headers)
@@ -59,7 +59,7 @@ class Client:
 
 
 def events(answer):
-    """The events of an open stream, as (name, id, data)."""
+    """Yields the events of an open stream, as (name, id, data)."""
     fields = {}
     while line := answer.readline():
         line = line.decode().rstrip("\r\n")
@@ -72,7 +72,7 @@ def events(answer):
 
 
 class WebSocket:
-    """Texts of less than 64 KiB, which is all that the checks send."""
+    """A WebSocket client for text messages below 64 KiB, which is all that the checks need."""
 
     def __init__(self, client, path):
         client.connection.connect()
@@ -105,7 +105,7 @@ class WebSocket:
 
 
 def free_port():
-    """Below those that Linux gives to connections, one of which might have it before it is listened on."""
+    """Returns a free port below Linux's ephemeral range, so that no outgoing connection takes it before it is used."""
     while True:
         port = random.randrange(22000, 32000)
         with socket.socket() as taken, contextlib.suppress(OSError):

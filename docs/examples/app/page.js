@@ -1,4 +1,4 @@
-// The page of the app. It chats as whoever is signed in to the app.
+// The app's web page. It chats as the user who is signed in to the app.
 
 import { Chat } from "./client.mjs";
 
@@ -9,14 +9,16 @@ const [rooms, main, title, messages] = ["nav", "main", "h1", "ol"].map((name) =>
 let room;
 let stop = () => undefined;
 
-/** The client asks for it at the start, and again before the session ends. */
+/** Fetches a JWT from the app. The client calls this at the start, and again before the session expires. */
 async function getJwt() {
   const answer = await fetch("/jwt", { method: "POST" });
   if (!answer.ok) throw new Error("nobody is signed in to the app");
   return answer.text();
 }
 
-/** `textContent` shows what people have typed as it is. As HTML it could run in the browsers of others. */
+/**
+ * Creates an element. It uses `textContent`, because user input inserted as HTML could run in other users' browsers.
+ */
 function element(name, textContent, more) {
   return Object.assign(document.createElement(name), { textContent, ...more });
 }
@@ -60,5 +62,5 @@ write.onsubmit = (event) => {
 };
 
 chat.subscribe(draw);
-// Whoever is signed in to the app already goes on at once.
+// If the user is already signed in to the app, start chatting at once.
 start().catch(() => undefined);

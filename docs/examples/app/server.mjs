@@ -1,10 +1,10 @@
-// The back end of an app that has its own users. It signs them in, and says to Quorate who they are.
+// The back end of an app that has its own users. It signs them in, and issues tokens that identify them to Quorate.
 
 import { createHmac, randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 
-/** Your app has them in its database, with hashes instead of passwords. */
+/** A real app keeps its users in a database, with hashes instead of passwords. */
 const users = [
   { id: 17, user: "ada", name: "Ada L.", password: "green" },
   { id: 18, user: "ben", name: "Ben <b>", password: "black" },
@@ -12,7 +12,7 @@ const users = [
 const signedIn = new Map();
 const secret = readFileSync("secret", "utf8").trim();
 
-/** A JSON Web Token: the nodes know by the secret that it comes from here. */
+/** Returns a JSON Web Token for the user. The nodes verify its signature with the shared secret. */
 function jwtOf({ id, user, name }) {
   const exp = Math.floor(Date.now() / 1000) + 600;
   const claims = { iss: "tea-shop", aud: "quorate", sub: String(id), preferred_username: user, name, exp };

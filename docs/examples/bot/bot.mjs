@@ -1,13 +1,13 @@
-// Answers each question in a room once: also if it is killed and started again, if nodes die, and if several copies run.
+// Answers each question in a room exactly once, even if the bot is restarted, nodes die, or several copies run.
 
 import { Chat } from "./client.mjs";
 
 const nodes = [7301, 7302, 7303].map((port) => `http://127.0.0.1:${port}`);
 
-/** Your bot thinks here, for as long as it takes. Undefined: it has nothing to say. */
+/** Your bot's logic goes here, and may take as long as it needs. Returns undefined if there is no answer. */
 async function answerTo(text = "") {
   const [, a, b] = /(\d+) *\+ *(\d+) *\?/.exec(text) ?? [];
-  // With the number of the process, so that you see which copy has answered.
+  // Include the process id, so that you can see which copy answered.
   return a && `${Number(a) + Number(b)}. (${process.pid})`;
 }
 
@@ -21,7 +21,7 @@ console.log(`ask in the room ${room.name}`);
 let wake = () => undefined;
 chat.subscribe(() => wake());
 
-// The store keeps how far the bot has read, so a new process goes on there.
+// Quorate stores how far the bot has read, so a new process continues from there.
 let { read } = room.summary;
 for (;;) {
   const news = new Promise((resolve) => (wake = resolve));
@@ -29,10 +29,10 @@ for (;;) {
   for (const { seq, sender_id, text, thread = seq } of messages) {
     const answer = sender_id === me ? undefined : await answerTo(text);
     if (answer !== undefined) {
-      // The question makes the id: the store takes one answer with it, whoever sends it, and however often.
+      // Derive the client id from the question, so that Quorate stores only one answer, however many are sent.
       const body = { text: answer, thread, client_id: `answer to ${seq}` };
       await chat.quorate.post("/v1/rooms/{room}/messages", { path, body }).catch((error) => {
-        // 422: another copy has answered before, in other words.
+        // 422 means that another copy has already answered with a different text.
         if (error.status !== 422) throw error;
       });
     }

@@ -8,7 +8,7 @@ const stock = bus.records("stock");
 const path = { room: "shop" };
 const onError = (error) => console.error(`bot ${process.pid}: ${error.message}`);
 
-/** A dead instance is listed until its ttl ends, so try the next one. */
+/** Asks an order service for the stock. Tries each instance, because a dead one stays listed until its ttl expires. */
 async function askForStock() {
   const deadline = new Deadline(2000);
   for (const { address } of await bus.discover("orders", deadline.options)) {
@@ -32,12 +32,12 @@ async function answer({ data: { seq, text = "" } }) {
   );
   const body = { text: menu, reply_to: seq, client_id: `menu for ${seq}` };
   await bus.quorate.post("/v1/rooms/{room}/messages", { path, body }).catch((error) => {
-    // 422: an earlier delivery was answered, in other words.
+    // 422 means that an earlier delivery was already answered with a different text.
     if (error.status !== 422) throw error;
   });
 }
 
-/** With `headers`, nodes refuse the write of a copy that no longer leads. */
+/** Refills empty shelves. `headers` makes the nodes refuse the write if this copy is no longer the leader. */
 async function refill({ signal, headers }) {
   for await (const shelf of stock.list({ signal })) {
     if (shelf.value > 0) continue;

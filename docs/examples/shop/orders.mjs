@@ -1,4 +1,4 @@
-// The order service. It applies each order exactly once, and tells other services the stock over HTTP.
+// The order service. It applies each order exactly once, and serves the stock to other services over HTTP.
 
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -13,7 +13,7 @@ async function takeOrder({ gone, data: { room, seq, sender, text = "" } }, deadl
   if (gone || !name) return;
   const [key, count, tea] = [String(seq), Number(digits), name.toLowerCase()];
 
-  // An order may be delivered twice. Its record says that it is done.
+  // An order may be delivered twice. If its record exists, it has already been applied.
   while (!(await orders.get(key, deadline.options))) {
     const shelf = await stock.get(tea, deadline.options);
     const isSold = shelf !== undefined && shelf.value >= count;
@@ -28,7 +28,7 @@ async function takeOrder({ gone, data: { room, seq, sender, text = "" } }, deadl
         operation("post", "/v1/rooms/{room}/messages", { path: { room }, body: { text: answer, reply_to: seq } }),
       ],
     };
-    // It fails if the stock has changed, or another copy was faster. Then look again.
+    // The transaction fails if the stock has changed or another copy was faster. In that case, try again.
     if ((await bus.txn(transaction, deadline.options)).succeeded) return;
   }
 }

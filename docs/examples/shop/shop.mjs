@@ -1,4 +1,4 @@
-// Sets the shop up, starts two copies of each program, and starts them again when they end.
+// Sets up the shop, starts two copies of each program, and restarts them when they exit.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -23,7 +23,7 @@ for (const tea of ["longjing", "assam", "sencha"]) {
 }
 
 for (const [program, token] of Object.entries(tokens)) {
-  // What a dead copy had taken goes to the other one after 3 s.
+  // If a copy dies, its unacknowledged messages go to the other copy after 3 s.
   await bus.group(program).set({ room: "shop", events: ["message"], visibility_ms: 3000 });
   void keepRunning(program, token);
   void keepRunning(program, token);

@@ -1,27 +1,27 @@
-//! CPU time of processes within a window of time, from `/proc/PID/stat`.
+//! Measures the CPU time of processes during a time window, using `/proc/PID/stat`.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 
-/// What the kernel tells user space of its clock: 100 ticks a second on every architecture that Debian has.
+/// The unit of the times in `/proc`: 100 ticks a second on every architecture that Debian supports.
 const TICKS_PER_SECOND: f64 = 100.0;
 
-/// CPU seconds, of the system and of user code.
+/// CPU seconds, system and user time together.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Used {
     pub(crate) servers: f64,
     pub(crate) generator: f64,
 }
 
-/// Looks at the beginning of a window and at its end, from a thread of its own: the generator's may be busy.
+/// Reads CPU times at the start and end of a window. Uses its own thread, because the generator's may be busy.
 #[derive(Debug)]
 pub(crate) struct Watch {
     thread: std::thread::JoinHandle<Result<Used>>,
 }
 
 impl Watch {
-    /// The window opens after `warm_up` and has this length.
+    /// Starts measuring a window that begins after `warm_up` and lasts for `length`.
     pub(crate) fn start(servers: Vec<u32>, warm_up: Duration, length: Duration) -> Self {
         let begin = Instant::now() + warm_up;
         let thread = std::thread::spawn(move || {
@@ -38,7 +38,7 @@ impl Watch {
     }
 
     /// # Errors
-    /// When a server has ended within the window.
+    /// If a server exited during the window.
     pub(crate) fn end(self) -> Result<Used> {
         self.thread.join().expect("the watch does not panic")
     }
@@ -48,18 +48,18 @@ fn sleep_until(moment: Instant) {
     std::thread::sleep(moment.saturating_duration_since(Instant::now()));
 }
 
-/// Used until now by all of them together.
+/// Returns the total CPU seconds that the processes have used so far.
 fn seconds(processes: &[u32]) -> Result<f64> {
     let stats = stats(processes)?;
     Ok(stats.iter().map(|stat| stat.own).sum::<u64>() as f64 / TICKS_PER_SECOND)
 }
 
-/// The same with their children, of which PostgreSQL has one for each connection. Those that have ended count too.
+/// Like `seconds`, but includes running and exited children. PostgreSQL has one child per connection.
 fn seconds_with_children(processes: &[u32]) -> Result<f64> {
     let parents = stats(processes)?;
     let mut ticks: u64 = parents.iter().map(|stat| stat.own + stat.ended_children).sum();
     for entry in std::fs::read_dir("/proc").context("failed to list processes")? {
-        // What is no process has no such file, and one may end meanwhile.
+        // Ignore errors: some entries are not processes, and a process may exit at any time.
         let stat = std::fs::read_to_string(entry?.path().join("stat")).unwrap_or_default();
         if let Some(child) = Stat::parse(&stat).filter(|child| processes.contains(&child.parent)) {
             ticks += child.own;
@@ -71,13 +71,13 @@ fn seconds_with_children(processes: &[u32]) -> Result<f64> {
 fn stats(processes: &[u32]) -> Result<Vec<Stat>> {
     let read = |process: &u32| {
         let path = format!("/proc/{process}/stat");
-        let stat = std::fs::read_to_string(&path).with_context(|| format!("process {process} has ended"))?;
-        Stat::parse(&stat).with_context(|| format!("{path} is not as expected"))
+        let stat = std::fs::read_to_string(&path).with_context(|| format!("process {process} has exited"))?;
+        Stat::parse(&stat).with_context(|| format!("{path} has an unexpected format"))
     };
     processes.iter().map(read).collect()
 }
 
-/// Of `/proc/PID/stat`; times in ticks.
+/// The fields that we need from `/proc/PID/stat`. Times are in ticks.
 #[derive(Debug, PartialEq)]
 struct Stat {
     parent: u32,
@@ -86,8 +86,8 @@ struct Stat {
 }
 
 impl Stat {
-    /// The parent is the 4th field; `utime`, `stime`, `cutime` and `cstime` begin with the 14th. The second is a name
-    /// that may hold anything, in parentheses.
+    /// Parses the parent (field 4) and `utime`, `stime`, `cutime` and `cstime` (fields 14 to 17). Field 2 is a name in
+    /// parentheses, which may contain any character.
     fn parse(stat: &str) -> Option<Self> {
         let (_, rest) = stat.rsplit_once(')')?;
         let mut fields = rest.split_ascii_whitespace().skip(1);
@@ -141,7 +141,7 @@ mod tests {
             .expect("every system has it");
         let begun = Instant::now();
         let used_by = |id| seconds(&[id]).expect("it has not been waited for");
-        // Five ticks, of which at least four and a half are asked for below: sums of hundredths are not exact.
+        // Wait for five ticks, but assert only four and a half below, because floating-point sums are not exact.
         while used_by(child.id()) < 0.05 {
             assert!(begun.elapsed() < Duration::from_secs(60), "work costs time");
             std::thread::sleep(Duration::from_millis(1));

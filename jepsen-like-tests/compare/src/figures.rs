@@ -1,4 +1,4 @@
-//! What was measured, round by round, and the medians of it.
+//! The measurements of each round, and their medians.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +9,16 @@ use crate::cpu::Used;
 use crate::subject::Subject;
 use crate::work::Work;
 
-/// One work in one round.
+/// The result of one workload in one round.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Sample {
-    /// Messages, values, reads, pages or grants of a lock.
+    /// Units per second. A unit is a message, value, read, page or lock grant.
     pub(crate) per_second: f64,
-    /// Of an operation: a batch is one.
+    /// The median latency of an operation. A batch counts as one operation.
     pub(crate) p50_ms: f64,
     pub(crate) p99_ms: f64,
     pub(crate) errors: BTreeMap<String, u64>,
-    /// CPU microseconds a unit, of all servers together and of the generator.
+    /// CPU microseconds per unit, for all servers together.
     pub(crate) servers_us: f64,
     pub(crate) generator_us: f64,
     pub(crate) read_back: ReadBack,
@@ -43,25 +43,25 @@ impl Sample {
     }
 }
 
-/// Everything that was measured.
+/// All samples, by workload and system.
 #[derive(Debug, Default)]
 pub(crate) struct Figures {
     cells: BTreeMap<(Work, Subject), Vec<Sample>>,
 }
 
-/// One work of one subject, over the rounds.
+/// The medians over all rounds for one workload on one system.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(crate) struct Medians {
     pub(crate) rounds: usize,
     pub(crate) per_second: f64,
-    /// Of the rounds, the lowest rate and the highest.
+    /// The lowest rate of any round.
     pub(crate) per_second_lowest: f64,
     pub(crate) per_second_highest: f64,
     pub(crate) p50_ms: f64,
     pub(crate) p99_ms: f64,
     pub(crate) servers_us: f64,
     pub(crate) generator_us: f64,
-    /// Of all rounds together.
+    /// Error counts by code, summed over all rounds.
     pub(crate) errors: BTreeMap<String, u64>,
     pub(crate) read_back: ReadBack,
 }
@@ -71,19 +71,19 @@ impl Figures {
         self.cells.entry((work, subject)).or_default().push(sample);
     }
 
-    /// In the order of the work, and for each of the subjects.
+    /// Returns the samples of each workload and system, ordered by workload first.
     pub(crate) fn cells(&self) -> impl Iterator<Item = (Work, Subject, &[Sample])> {
         self.cells
             .iter()
             .map(|((work, subject), samples)| (*work, *subject, &samples[..]))
     }
 
-    /// None: it was not measured.
+    /// Returns the medians, or `None` if this combination was not measured.
     pub(crate) fn of(&self, subject: Subject, work: Work) -> Option<Medians> {
         self.cells.get(&(work, subject)).map(|samples| medians(samples))
     }
 
-    /// All that was acknowledged and looked for was there.
+    /// Returns whether every sampled acknowledged write was read back correctly.
     pub(crate) fn hold(&self) -> bool {
         self.cells.values().flatten().all(|sample| sample.read_back.is_good())
     }
@@ -114,9 +114,9 @@ fn medians(samples: &[Sample]) -> Medians {
     }
 }
 
-/// Of an even number of values the mean of the two in the middle.
+/// Returns the median. For an even number of values, that is the mean of the middle two.
 fn median(mut values: Vec<f64>) -> f64 {
-    assert!(!values.is_empty(), "a cell has a round");
+    assert!(!values.is_empty(), "a cell has at least one round");
     values.sort_by(f64::total_cmp);
     let middle = values.len() / 2;
     match values.len() % 2 {
@@ -129,7 +129,7 @@ fn median(mut values: Vec<f64>) -> f64 {
 pub(crate) mod tests {
     use super::*;
 
-    /// A round with this rate and these times.
+    /// Returns a sample with this rate and these latencies.
     pub(crate) fn sample(per_second: f64, p50_ms: f64, p99_ms: f64) -> Sample {
         Sample {
             per_second,

@@ -10,29 +10,29 @@ use crate::subject::Subject;
 use crate::work::Work;
 
 const ROUNDS_MAX: u64 = 1000;
-/// Threads of the generator.
+/// The maximum number of load generator threads.
 const THREADS_MAX: u64 = 64;
-/// Rooms, keys' prefixes and subjects that writes are spread over.
+/// The maximum number of rooms, key prefixes or subjects that writes are spread over.
 const ROOMS_MAX: u64 = 1000;
 
 const EXAMPLES: &str = "Examples:
-  compare                                              all of it: up to half an hour
-  compare --rounds 1 --duration 2s                     a first look
+  compare                                              everything: up to half an hour
+  compare --rounds 1 --duration 2s                     a quick first run
   compare --only quorate,bare --work write-64,write-256
   compare --out figures                                figures/compare.json and figures/compare.md
 
 etcd, nats-server and PostgreSQL must be installed (cluster-scripts/compare installs them), unless --only
-leaves them out. Nothing else should run on the machine meanwhile. Ctrl-C ends all servers; what the finished rounds
-gave is in --out.
+leaves them out. Nothing else should run on the machine meanwhile. Ctrl-C stops all servers; the results of the
+finished rounds stay in --out.
 
-Exit codes: 0 done, whether targets were reached or not; 1 something that was acknowledged did not hold;
-2 it could not be done.";
+Exit codes: 0 done, whether targets were reached or not; 1 an acknowledged write was wrong or could not be read
+back; 2 the comparison could not run.";
 
 #[derive(Debug, Parser)]
 #[command(
     name = "compare",
     version,
-    about = "Quorate, etcd, NATS JetStream, PostgreSQL and a bare HTTP handler under the same work, from the same generator",
+    about = "Benchmarks Quorate, etcd, NATS JetStream, PostgreSQL and a bare HTTP handler with the same workloads",
     after_help = EXAMPLES,
     args_conflicts_with_subcommands = true
 )]
@@ -45,69 +45,69 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// The bare handler, as `compare` starts it: one file, synced by batches, behind HTTP
+    /// Runs the bare HTTP handler, which syncs batches of messages to one file. `compare` starts it itself
     Bare(Bare),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Run {
-    /// Each system has its turn so many times; medians are of the rounds
+    /// Number of rounds. Each system runs once per round, and the report shows the medians
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=ROUNDS_MAX))]
     pub(crate) rounds: u64,
-    /// How long each work is measured: 8, 2.5, 500ms or 1m
+    /// How long to measure each workload, such as 8, 2.5, 500ms or 1m
     #[arg(long, value_name = "TIME", default_value = "8s", value_parser = parse_time)]
     pub(crate) duration: Duration,
-    /// How long its load goes on before that
+    /// How long to run each workload before measuring it
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
     pub(crate) warm_up: Duration,
-    /// Only these systems
+    /// Run only these systems
     #[arg(long, value_name = "SYSTEM,…", value_enum, value_delimiter = ',')]
     pub(crate) only: Vec<Subject>,
-    /// Only this work
+    /// Run only these workloads
     #[arg(long, value_name = "WORK,…", value_enum, value_delimiter = ',')]
     pub(crate) work: Vec<Work>,
-    /// Rooms (etcd: prefixes of keys; JetStream: subjects of one stream; PostgreSQL: first column of the key) that writes
-    /// and reads are spread over
+    /// Number of rooms to spread writes and reads over (etcd: key prefixes; JetStream: subjects of one stream;
+    /// PostgreSQL: values of the key's first column)
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=ROOMS_MAX))]
     pub(crate) rooms: u64,
-    /// So much of what is acknowledged in each work and round is read back
+    /// Number of acknowledged writes to read back after each workload in each round
     #[arg(long, value_name = "N", default_value_t = 300, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     pub(crate) sample: u64,
-    /// Threads of the generator, which shares the machine with the servers
+    /// Number of threads for the load generator, which shares the machine with the servers
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = threads)]
     pub(crate) threads: usize,
-    /// Writes compare.json and compare.md into this directory, anew after each round
+    /// Write compare.json and compare.md to this directory, and update them after each round
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
-    /// Where the servers' directories are made, all on the same disk
+    /// Directory in which to create the data directories of all servers
     #[arg(long, value_name = "DIR", default_value = "/var/tmp")]
     pub(crate) dir: PathBuf,
-    /// [default: the `quorate` beside this program]
+    /// Path of `quorate` [default: next to this program]
     #[arg(long, value_name = "FILE", env = "QUORATE_BIN")]
     pub(crate) quorate: Option<PathBuf>,
-    /// [default: the `etcd` of the PATH]
+    /// Path of `etcd` [default: from the PATH]
     #[arg(long, value_name = "FILE", env = "COMPARE_ETCD")]
     pub(crate) etcd: Option<PathBuf>,
-    /// [default: the `nats-server` of the PATH]
+    /// Path of `nats-server` [default: from the PATH]
     #[arg(long, value_name = "FILE", env = "COMPARE_NATS")]
     pub(crate) nats: Option<PathBuf>,
-    /// With `initdb` beside it [default: the `postgres` of the PATH, or else Debian's newest]
+    /// Path of `postgres`, with `initdb` next to it [default: from the PATH, or else Debian's newest]
     #[arg(long, value_name = "FILE", env = "COMPARE_POSTGRES")]
     pub(crate) postgres: Option<PathBuf>,
-    /// What was built, for the report
+    /// The commit that was built, to be named in the report
     #[arg(long, value_name = "TEXT", env = "COMPARE_COMMIT")]
     pub(crate) commit: Option<String>,
 }
 
 impl Run {
-    /// In the order of their turns.
+    /// Returns the selected systems, in the order in which they run.
     pub(crate) fn subjects(&self) -> Vec<Subject> {
         let all = Subject::ALL.into_iter();
         all.filter(|subject| self.only.is_empty() || self.only.contains(subject))
             .collect()
     }
 
-    /// What this subject is to do, in order.
+    /// Returns the selected workloads that this system supports, in order.
     pub(crate) fn works(&self, subject: Subject) -> Vec<Work> {
         let all = Work::ALL.into_iter().filter(|work| subject.does(*work));
         all.filter(|work| self.work.is_empty() || self.work.contains(work))
@@ -119,10 +119,10 @@ impl Run {
 pub(crate) struct Bare {
     #[arg(long, value_name = "IP:PORT")]
     pub(crate) listen: SocketAddr,
-    /// What is sent goes to the end of this file
+    /// File to append sent messages to
     #[arg(long, value_name = "FILE")]
     pub(crate) journal: PathBuf,
-    /// What it answers: made by `compare` from the answers of a real cluster
+    /// File with the responses to serve, which `compare` records from a real cluster
     #[arg(long, value_name = "FILE")]
     pub(crate) answers: PathBuf,
 }
@@ -130,11 +130,11 @@ pub(crate) struct Bare {
 fn threads(text: &str) -> Result<usize, String> {
     match text.parse::<u64>() {
         Ok(threads) if (1..=THREADS_MAX).contains(&threads) => Ok(threads as usize),
-        _ => Err(format!("expected from 1 to {THREADS_MAX}")),
+        _ => Err(format!("expected a number from 1 to {THREADS_MAX}")),
     }
 }
 
-/// As `quorate bench` has it.
+/// Parses a duration in the format of `quorate bench`.
 fn parse_time(text: &str) -> Result<Duration, String> {
     let (number, unit) = match text.find(|c: char| !c.is_ascii_digit() && c != '.') {
         Some(at) => text.split_at(at),

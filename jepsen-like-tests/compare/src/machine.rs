@@ -1,4 +1,4 @@
-//! The machine, as far as figures depend on it.
+//! Describes the properties of the machine that affect the measurements.
 
 use std::fs::{File, read_to_string};
 use std::io::Write;
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use serde::Serialize;
 
-/// How often a block is appended and synced, and how large it is.
+/// The number of appends and syncs that are timed. Each appends `BLOCK` bytes.
 const SYNCS: usize = 500;
 const BLOCK: usize = 4096;
 /// File systems that keep their files in memory.
@@ -20,18 +20,18 @@ pub(crate) struct Machine {
     pub(crate) cores: usize,
     pub(crate) memory_mb: u64,
     pub(crate) kernel: String,
-    /// Of the servers' directories: such as `ext4 on /dev/vda`.
+    /// The file system that holds the servers' directories, such as `ext4 on /dev/vda`.
     pub(crate) disk: String,
-    /// Of 4 KiB that are appended to a file and synced.
+    /// The median time to append 4 KiB to a file and sync it.
     pub(crate) fdatasync_p50_us: f64,
     pub(crate) fdatasync_p99_us: f64,
-    /// Of one, five and fifteen minutes, before anything was started.
+    /// The load averages over 1, 5 and 15 minutes, before any server was started.
     pub(crate) load_before: String,
 }
 
 impl Machine {
     /// # Errors
-    /// If `dir` is in memory, where nothing is ever synced, or cannot be written to.
+    /// If `dir` is not writable, or is on an in-memory file system, where a sync does nothing.
     pub(crate) fn look(dir: &Path) -> Result<Self> {
         let dir = dir
             .canonicalize()
@@ -63,7 +63,7 @@ impl Machine {
     }
 }
 
-/// The load averages of now.
+/// Returns the current load averages.
 pub(crate) fn load() -> Result<String> {
     let load = read("/proc/loadavg")?;
     Ok(load.split(' ').take(3).collect::<Vec<_>>().join(" "))
@@ -73,15 +73,15 @@ fn read(path: &str) -> Result<String> {
     read_to_string(path).with_context(|| format!("failed to read {path}"))
 }
 
-/// The value of the first line `NAME : VALUE`.
+/// Returns the value of the first line of the form `NAME : VALUE`.
 fn field(text: &str, name: &str) -> Option<String> {
     let mut fields = text.lines().filter_map(|line| line.split_once(':'));
     let (_, value) = fields.find(|(found, _)| found.trim() == name)?;
     Some(value.trim().to_owned())
 }
 
-/// Device and kind of the file system that holds `dir`: that of the longest mount point above it, and the last of
-/// those that lie over each other.
+/// Returns the device and type of the file system that holds `dir`. The longest matching mount point wins. Among mounts
+/// on the same point, the last one wins.
 fn mount_of(dir: &Path, mounts: &str) -> Option<(String, String)> {
     let mounts = mounts.lines().filter_map(|line| {
         let mut words = line.split(' ');
@@ -93,7 +93,7 @@ fn mount_of(dir: &Path, mounts: &str) -> Option<(String, String)> {
 }
 
 fn time_syncs(dir: &Path) -> Result<Vec<Duration>> {
-    let mut file: File = tempfile::tempfile_in(dir).context("failed to make a file to sync")?;
+    let mut file: File = tempfile::tempfile_in(dir).context("failed to create a file for timing syncs")?;
     let block = [7; BLOCK];
     let mut times = Vec::with_capacity(SYNCS);
     for _ in 0..SYNCS {
@@ -119,7 +119,7 @@ mod tests {
         assert_eq!(
             of("/mnt/x"),
             ("/dev/vdc".into(), "ext4".into()),
-            "what lies on top counts"
+            "the last mount on a mount point wins"
         );
     }
 

@@ -1,13 +1,12 @@
-//! `compare`: Quorate, etcd, NATS JetStream, PostgreSQL and a bare HTTP handler under the same work, from the same
-//! generator, on one machine, in turn.
+//! `compare` benchmarks Quorate, etcd, NATS JetStream, PostgreSQL and a bare HTTP handler one after another on one
+//! machine, with the same workloads and the same load generator.
 //!
-//! Each system is started for its turn, three nodes on loopback with fresh directories on a real disk, and ended
-//! after it: never are two of them under load. `work.rs` says what work there is, `subject.rs` who does it
-//! and what he promises; `systems/` starts and drives each; `run.rs` is the loop over rounds, `figures.rs` what is
-//! made of them, `targets.rs` what was to be reached, `report/` how it is written down. `bare/` is the bare handler,
-//! which runs as a process of its own.
+//! Only one system runs at a time, as three nodes on loopback with fresh directories on a real disk. `work.rs` lists
+//! the workloads, and `subject.rs` the systems and their guarantees. `systems/` starts and drives each system. `run.rs`
+//! loops over the rounds, `figures.rs` computes the medians, `targets.rs` checks the performance targets, and `report/`
+//! formats the results. `bare/` is the bare handler, which runs as a separate process.
 //!
-//! It knows no server: Quorate is a binary beside this one.
+//! This crate depends on no server crate. It runs the `quorate` binary next to its own.
 
 mod bare;
 mod cpu;
@@ -29,15 +28,15 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use self::flags::{Cli, Command};
 
-/// As `quorate` has it: the bare handler is to differ from it in nothing but what it does.
+/// The same allocator as in `quorate`, so that the allocator does not skew the comparison with the bare handler.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Something that was acknowledged is not so, or could not be found out.
+/// The exit code if an acknowledged write was wrong or could not be read back.
 const NOT_TRUE: u8 = 1;
-/// It could not be done, for example because a system is not installed.
+/// The exit code if the comparison could not run, for example because a system is not installed.
 const FAILED: u8 = 2;
-/// Ended by a signal.
+/// The exit code after SIGINT or SIGTERM.
 const INTERRUPTED: u8 = 130;
 
 fn main() -> ExitCode {
@@ -60,7 +59,7 @@ fn compare(flags: flags::Run) -> anyhow::Result<ExitCode> {
     let ended = runtime.block_on(async {
         let mut interrupt = signal(SignalKind::interrupt())?;
         let mut terminate = signal(SignalKind::terminate())?;
-        // Whoever is dropped here takes his processes and directories with him.
+        // A signal drops the run's future, which stops its servers and deletes their directories.
         tokio::select! {
             ended = Box::pin(run::run(&flags)) => ended.map(Some),
             _ = interrupt.recv() => Ok(None),
@@ -71,7 +70,7 @@ fn compare(flags: flags::Run) -> anyhow::Result<ExitCode> {
         Some(true) => ExitCode::SUCCESS,
         Some(false) => ExitCode::from(NOT_TRUE),
         None => {
-            eprintln!("compare: interrupted; all servers are ended, what was finished is in --out");
+            eprintln!("compare: interrupted; all servers are stopped; results of finished rounds are in --out");
             ExitCode::from(INTERRUPTED)
         }
     })

@@ -1,4 +1,4 @@
-//! The loop: round after round each system has its turn, alone.
+//! The main loop: each round runs every system once, one at a time.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -16,24 +16,24 @@ use crate::subject::Subject;
 use crate::systems::{Bare, Etcd, How, Nats, Postgres, Program, Quorate, Syncing, System, beside_this_program};
 use crate::work::{VALUE_BYTES, Work};
 
-/// Roughly, of a system's start, its rooms and its end, for the estimate that is shown.
+/// The rough time to start a system, create its rooms and stop it. Used to estimate the length of the run.
 const TURN: Duration = Duration::from_secs(4);
-/// The same, of the reading back after each work.
+/// The rough time to read writes back after each workload. Used for the same estimate.
 const READ_BACK: Duration = Duration::from_millis(400);
 
-/// Returns whether all held that was acknowledged.
+/// Runs all rounds. Returns whether every sampled acknowledged write was read back correctly.
 pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let subjects: Vec<Subject> = flags.subjects();
     let turns = subjects.iter().map(|subject| (*subject, flags.works(*subject)));
     let mut turns: Vec<(Subject, Vec<Work>)> = turns.filter(|(_, works)| !works.is_empty()).collect();
-    ensure!(!turns.is_empty(), "none of these systems does any of this work");
+    ensure!(!turns.is_empty(), "none of the selected systems supports any of the selected workloads");
     let machine = Machine::look(&flags.dir)?;
     let cast = Cast::find(flags, &turns).await?;
     turns.retain(|(subject, _)| cast.programs.contains_key(subject));
     ensure!(!turns.is_empty(), "{}", cast.left_out.join("; "));
     cast.left_out.iter().for_each(|line| say(line));
     if let Some(out) = &flags.out {
-        std::fs::create_dir_all(out).with_context(|| format!("failed to make {}", out.display()))?;
+        std::fs::create_dir_all(out).with_context(|| format!("failed to create {}", out.display()))?;
     }
     say(&format!("this takes about {} min", minutes(flags, &turns)));
     let answers = match cast.programs.get(&Subject::Bare) {
@@ -58,7 +58,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
                 figures.add(*subject, *work, sample);
             }
             drop(system);
-            // What one leaves to be written must not be written while the next one is measured.
+            // Flush this system's dirty pages, so that they are not written while the next one is measured.
             tokio::task::spawn_blocking(nix::unistd::sync).await?;
         }
         done += 1;
@@ -81,7 +81,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     }
 }
 
-/// Whoever began the last round comes last in this one: nobody always follows the same other.
+/// Rotates the order by one each round, so that the system that ran first in the previous round runs last.
 fn in_turn<T>(turns: &[T], round: u64) -> impl Iterator<Item = &T> {
     let first = (round % turns.len() as u64) as usize;
     turns[first..].iter().chain(&turns[..first])
@@ -130,25 +130,25 @@ fn line(round: u64, rounds: u64, subject: Subject, work: Work, sample: &Sample) 
     )
 }
 
-/// To whoever waits; what the run came to is printed at the end.
+/// Prints progress to standard error. The results are printed at the end.
 fn say(what: &str) {
     eprintln!("{what}");
 }
 
-/// The programs of those who take part, and their versions.
+/// The programs and versions of the systems that take part.
 struct Cast {
     programs: BTreeMap<Subject, Program>,
     versions: BTreeMap<Subject, String>,
-    /// Who was to take part and cannot, and why: a line for each.
+    /// One line for each selected system that cannot take part, with the reason.
     left_out: Vec<String>,
     quorate: PathBuf,
 }
 
 impl Cast {
     /// # Errors
-    /// When one is not installed.
+    /// If a selected system is not installed.
     async fn find(flags: &Run, turns: &[(Subject, Vec<Work>)]) -> Result<Self> {
-        let own = std::env::current_exe().context("this program has no path")?;
+        let own = std::env::current_exe().context("failed to find this program's path")?;
         let beside = match &flags.quorate {
             Some(named) => named.clone(),
             None => beside_this_program()?,
@@ -169,7 +169,7 @@ impl Cast {
                     (binary, version)
                 }
                 Subject::Bare => {
-                    // Its answers are those of a cluster.
+                    // The bare handler needs Quorate, because it serves responses recorded from a real cluster.
                     quorate()?;
                     (own.clone(), "axum 0.8".to_owned())
                 }
@@ -192,7 +192,7 @@ impl Cast {
                     (binary, version)
                 }
                 Subject::Postgres => {
-                    // Its other programs lie beside the file, not beside a link to it.
+                    // Resolve symlinks, because PostgreSQL's other programs are next to the real file.
                     let binary = find(flags.postgres.as_deref(), "postgres")?.canonicalize()?;
                     let version = version(&binary).await?;
                     (binary, version)
@@ -211,9 +211,9 @@ impl Cast {
         }
     }
 
-    /// From a cluster that is there for them alone.
+    /// Starts a temporary cluster, and records the responses that the bare handler will serve.
     async fn answers(&self, flags: &Run) -> Result<Answers> {
-        say("fetching from Quorate what the bare handler is to answer");
+        say("fetching the bare handler's responses from Quorate");
         let program = self.program(flags, self.quorate.clone());
         let quorate = Quorate::start(&program, flags.rooms as usize).await?;
         Answers::fetch(&quorate).await
@@ -225,7 +225,7 @@ impl Cast {
         let started: Result<Box<dyn System>> = match subject {
             Subject::Quorate => Quorate::start(program, rooms).await.map(|system| Box::new(system) as _),
             Subject::Bare => {
-                let answers = answers.expect("they were fetched when it takes part");
+                let answers = answers.expect("responses are fetched if the bare handler takes part");
                 Bare::start(program, answers).await.map(|system| Box::new(system) as _)
             }
             Subject::Etcd => Etcd::start(program, rooms).await.map(|system| Box::new(system) as _),

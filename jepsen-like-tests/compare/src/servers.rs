@@ -1,5 +1,5 @@
-//! The processes of one system, with a directory for them: gone when they are dropped, and also when this process
-//! dies in whatever way.
+//! Manages the processes of one system and their directory. Dropping `Servers` removes both. The processes also exit if
+//! this process dies for any reason.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -10,14 +10,14 @@ use nix::sys::signal::Signal;
 use quorate_torture::cluster::Process;
 use tempfile::TempDir;
 
-/// From the start of a system until it can be used. Generous: a disk may be busy.
+/// How long a system may take to start. Generous, because the disk may be busy.
 pub(crate) const READY_WITHIN: Duration = Duration::from_secs(60);
-/// How much is shown of the log of a server that has ended.
+/// How much of a server's log to show when it exits unexpectedly.
 const TAIL_BYTES: u64 = 4 << 10;
-/// For those that are asked to end, before they are killed.
+/// How long servers have to exit after `end_signal`, before they are killed.
 const END_WITHIN: Duration = Duration::from_secs(10);
 
-// The order of the fields is that of their end: processes first.
+// Fields are dropped in order, so the processes stop before their directory is deleted.
 #[derive(Debug)]
 pub(crate) struct Servers {
     processes: Vec<(String, Process)>,
@@ -26,12 +26,12 @@ pub(crate) struct Servers {
 }
 
 impl Servers {
-    /// None yet, with a new directory in `dir`.
+    /// Creates an empty set of servers, with a new directory in `dir`.
     pub(crate) fn new(name: &str, dir: &Path) -> Result<Self> {
         let folder = tempfile::Builder::new()
             .prefix(&format!("quorate-compare-{name}-"))
             .tempdir_in(dir)
-            .with_context(|| format!("failed to make a directory in {}", dir.display()))?;
+            .with_context(|| format!("failed to create a directory in {}", dir.display()))?;
         Ok(Self {
             processes: Vec::new(),
             folder,
@@ -39,14 +39,14 @@ impl Servers {
         })
     }
 
-    /// For servers with processes of their own, which would outlive a killed parent and write into the directory: upon
-    /// this signal they end them first.
+    /// Sets a signal that makes the servers stop their own child processes and exit. If a server were simply killed,
+    /// its children would keep writing to the directory.
     pub(crate) fn ended_by(mut self, signal: Signal) -> Self {
         self.end_signal = Some(signal);
         self
     }
 
-    /// A path in the directory of them all.
+    /// Returns a path in the servers' shared directory.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
@@ -58,7 +58,7 @@ impl Servers {
         Ok(())
     }
 
-    /// Runs a program to its end, which must be a good one.
+    /// Runs a program to completion, and fails unless it succeeds.
     pub(crate) async fn run(&mut self, name: &str, binary: &Path, args: Vec<String>) -> Result<()> {
         self.start(name, binary, args)?;
         let (_, process) = self.processes.last().expect("it was just started");
@@ -77,12 +77,12 @@ impl Servers {
     }
 
     /// # Errors
-    /// When one of them has ended, with what it said last.
+    /// If a server has exited. The error includes the end of its log.
     pub(crate) fn check(&self) -> Result<()> {
         for (name, process) in &self.processes {
             if let Some(status) = process.ended() {
                 bail!(
-                    "{name} has ended ({status}); its log:\n{}",
+                    "{name} has exited ({status}); its log:\n{}",
                     process.log_tail(TAIL_BYTES)
                 );
             }
@@ -95,7 +95,7 @@ impl Drop for Servers {
     fn drop(&mut self) {
         let Some(signal) = self.end_signal else { return };
         for (_, process) in &self.processes {
-            // It fails for one that has ended.
+            // Ignore the error, which means that the process has already exited.
             let _ = process.signal(signal);
         }
         let begun = Instant::now();
@@ -105,15 +105,15 @@ impl Drop for Servers {
     }
 }
 
-/// So many ports of loopback that are free now. Somebody else may take one before it is used: then its server ends
-/// and says so.
+/// Returns `count` loopback ports that are free now. If another process takes one first, the server that needs it exits
+/// with an error.
 pub(crate) fn free_ports(count: usize) -> Result<Vec<u16>> {
     let bind = |_| TcpListener::bind("127.0.0.1:0");
     let held = (0..count).map(bind).collect::<Result<Vec<_>, _>>()?;
     held.iter().map(|listener| Ok(listener.local_addr()?.port())).collect()
 }
 
-/// `named`, or the program of this name on the PATH.
+/// Returns `named` if it is given, or else looks for the program `name` on the PATH.
 pub(crate) fn find(named: Option<&Path>, name: &str) -> Result<PathBuf> {
     if let Some(named) = named {
         return named
@@ -121,7 +121,7 @@ pub(crate) fn find(named: Option<&Path>, name: &str) -> Result<PathBuf> {
             .with_context(|| format!("there is no {}", named.display()));
     }
     let path = std::env::var_os("PATH").unwrap_or_default();
-    // Debian puts servers where an ordinary user does not look.
+    // Debian installs servers in sbin, which is not on an ordinary user's PATH.
     let more = ["/usr/sbin", "/sbin"].map(PathBuf::from);
     let mut folders = std::env::split_paths(&path).chain(more).chain(postgres_folders());
     folders
@@ -129,7 +129,7 @@ pub(crate) fn find(named: Option<&Path>, name: &str) -> Result<PathBuf> {
         .with_context(|| format!("{name} is not installed: cluster-scripts/compare installs it, --only leaves it out"))
 }
 
-/// Where Debian has the programs of each version of PostgreSQL, the newest first.
+/// Returns Debian's folders for the installed PostgreSQL versions, newest first.
 fn postgres_folders() -> Vec<PathBuf> {
     let root = Path::new("/usr/lib/postgresql");
     let entries = std::fs::read_dir(root).into_iter().flatten().flatten();
@@ -141,7 +141,7 @@ fn postgres_folders() -> Vec<PathBuf> {
     versions.iter().map(folder).collect()
 }
 
-/// What the program says of its version: the first word with a number in front, of the first line.
+/// Runs `--version`, and returns the first word of the first line that starts with a digit, ignoring a leading `v`.
 pub(crate) async fn version(binary: &Path) -> Result<String> {
     let asked = tokio::process::Command::new(binary)
         .arg("--version")
@@ -150,10 +150,10 @@ pub(crate) async fn version(binary: &Path) -> Result<String> {
         .output();
     let output = tokio::time::timeout(READY_WITHIN, asked)
         .await
-        .with_context(|| format!("{} --version does not end", binary.display()))?
+        .with_context(|| format!("{} --version timed out", binary.display()))?
         .with_context(|| format!("failed to run {}", binary.display()))?;
     let said = String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr);
-    version_in(&said).with_context(|| format!("{} tells no version", binary.display()))
+    version_in(&said).with_context(|| format!("{} printed no version", binary.display()))
 }
 
 fn version_in(said: &str) -> Option<String> {
@@ -215,7 +215,7 @@ mod tests {
                 Ok(()) => patience.again("it runs").await.expect("it ends"),
             }
         };
-        assert!(told.contains("one has ended") && told.contains("no disk"), "{told}");
+        assert!(told.contains("one has exited") && told.contains("no disk"), "{told}");
         let folder = servers.path("");
         assert!(folder.is_dir());
         drop(servers);
@@ -229,7 +229,7 @@ mod tests {
         let sh = find(None, "sh").expect("every system has it");
         let args = |script: &str| vec!["-c".to_owned(), script.to_owned()];
         servers.run("good", &sh, args("exit 0")).await.expect("it ends well");
-        servers.check().expect("whoever was to end is no server");
+        servers.check().expect("a finished program is not a server");
         let told = servers.run("bad", &sh, args("echo no room; exit 3")).await;
         let told = told.expect_err("it fails").to_string();
         assert!(told.contains("bad has failed") && told.contains("no room"), "{told}");

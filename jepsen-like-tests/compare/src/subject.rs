@@ -1,4 +1,4 @@
-//! Who is compared: what each does, and what it has promised when it answers.
+//! The systems that are compared: which workloads each supports, and what it guarantees for an acknowledged write.
 
 use clap::ValueEnum;
 use serde::Serialize;
@@ -10,15 +10,15 @@ use crate::work::Work;
 pub(crate) enum Subject {
     /// Three nodes of `quorate`
     Quorate,
-    /// One process: an axum handler that syncs batches to one file, and returns bytes it holds
+    /// A single axum process that syncs batches of writes to one file, and serves reads from memory
     Bare,
     /// Three nodes of etcd
     Etcd,
-    /// Three nodes of nats-server, a stream with three replicas in files
+    /// Three nodes of nats-server, with a file-based stream that has three replicas
     Nats,
-    /// The same, synced before the answer: from nats-server 2.10.23 on
+    /// Like `nats`, but syncs before acknowledging. Needs nats-server 2.10.23 or later
     NatsSync,
-    /// A primary of PostgreSQL and two synchronous standbys
+    /// A PostgreSQL primary and two synchronous standbys
     Postgres,
 }
 
@@ -32,7 +32,7 @@ impl Subject {
         Subject::Postgres,
     ];
 
-    /// For a table.
+    /// Returns the name to show in tables.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Subject::Quorate => "Quorate",
@@ -56,7 +56,7 @@ impl Subject {
         }
     }
 
-    /// What is so when a write is answered.
+    /// Describes what the system guarantees when it acknowledges a write.
     pub(crate) fn promise(self) -> &'static str {
         match self {
             Subject::Quorate => "synced (fdatasync) by 2 of 3 nodes; ordered in its room; reads are linearizable",
@@ -71,7 +71,7 @@ impl Subject {
         }
     }
 
-    /// How it was set up, and how it was asked.
+    /// Describes how the system is configured and how the generator uses it.
     pub(crate) fn settings(self) -> &'static str {
         match self {
             Subject::Quorate => {

@@ -1,4 +1,4 @@
-//! What Quorate is to reach beside the others, and whether it did, by the medians of one run.
+//! Quorate's performance targets relative to the other systems, and whether a run's medians reach them.
 
 use serde::Serialize;
 
@@ -11,7 +11,7 @@ use crate::work::Work;
 pub(crate) enum Verdict {
     Reached,
     NotReached,
-    /// Something that it needs was left out of the run.
+    /// The run left out a system or workload that the target needs.
     NotMeasured,
 }
 
@@ -25,7 +25,7 @@ impl Verdict {
     }
 }
 
-/// On which side of its bound a figure must lie.
+/// How a figure must compare with its bound.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Side {
@@ -36,11 +36,11 @@ pub(crate) enum Side {
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub(crate) struct Target {
-    /// In words: what is divided by what.
+    /// A description of the figure, such as which two values are divided.
     pub(crate) what: String,
     pub(crate) side: Side,
     pub(crate) bound: f64,
-    /// Beyond the bound: what is aimed at.
+    /// A stretch goal beyond the bound.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) aim: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -70,7 +70,7 @@ impl Target {
         self
     }
 
-    /// The bound, for people.
+    /// Formats the bound for the report.
     pub(crate) fn asked(&self) -> String {
         let words = match self.side {
             Side::AtLeast => "at least",
@@ -96,7 +96,7 @@ impl Side {
     }
 }
 
-/// A ratio, or a rate.
+/// Formats a ratio with two decimals, or a rate with none.
 fn number(value: f64) -> String {
     match value {
         rate if rate >= 1000.0 => format!("{rate:.0}"),
@@ -104,10 +104,10 @@ fn number(value: f64) -> String {
     }
 }
 
-/// All of them, in the order of the work.
+/// Evaluates all targets, in the order of the workloads.
 pub(crate) fn targets(figures: &Figures) -> Vec<Target> {
     let find = |subject, work| figures.of(subject, work);
-    // Quorate's figure, divided by that of another.
+    // Quorate's figure divided by another system's.
     let ratio = |work, other, others_work, figure: fn(&Medians) -> f64| {
         let (own, other) = (find(Subject::Quorate, work)?, find(other, others_work)?);
         Some(figure(&own) / figure(&other)).filter(|ratio| ratio.is_finite())
@@ -241,7 +241,7 @@ mod tests {
             Some(0.55),
             Verdict::NotReached,
         );
-        // Half is not less than half.
+        // Exactly 0.5 misses a bound of "less than 0.5".
         expect("writes, 64 clients: p99", Some(0.5), Verdict::NotReached);
         expect("1 client: p50", Some(0.7), Verdict::Reached);
         expect(

@@ -1,28 +1,28 @@
-//! The work that systems are given.
+//! The workloads of the comparison.
 
 use clap::ValueEnum;
 use serde::{Serialize, Serializer};
 
-/// Bytes of each message or value.
+/// The size of each message or value.
 pub(crate) const VALUE_BYTES: usize = 256;
-/// Messages of a batch.
+/// Messages per batch.
 pub(crate) const BATCH: u64 = 100;
-/// Messages or values of a page.
+/// Messages or values per page.
 pub(crate) const PAGE: u32 = 50;
-/// WebSockets that 1,024 sends in flight are spread over; where other systems have connections that carry many
-/// requests, there are at most as many.
+/// The number of WebSockets that carry the 1,024 sends in flight. It is also the maximum number of connections for the
+/// other systems, which send many requests over one connection.
 pub(crate) const SOCKETS: usize = 64;
 
-/// In the order in which it is done: batches last, because they leave most to be tidied up.
+/// A workload. The variants are in running order. Batches come last, because they leave the most background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(crate) enum Work {
     /// One client writes, one message or value at a time
     #[value(name = "write-1")]
     Write1,
-    /// 64 clients do
+    /// 64 clients write, each one message or value at a time
     #[value(name = "write-64")]
     Write64,
-    /// 256 clients do
+    /// 256 clients write, each one message or value at a time
     #[value(name = "write-256")]
     Write256,
     /// 1,024 writes are in flight, over at most 64 connections
@@ -34,13 +34,13 @@ pub(crate) enum Work {
     /// 64 clients read a page of 50, linearizably
     #[value(name = "read-page")]
     ReadPage,
-    /// 200 owners wait for one lock, and each gives it back at once
+    /// 200 owners compete for one lock, and each releases it at once
     #[value(name = "lock-200")]
     Lock200,
     /// 8 clients write batches of 100 messages
     #[value(name = "batch-8")]
     Batch8,
-    /// 16 clients do
+    /// 16 clients write batches of 100 messages
     #[value(name = "batch-16")]
     Batch16,
     /// 16 batches of 100 messages are in flight over 8 WebSockets
@@ -62,13 +62,13 @@ impl Work {
         Work::BatchWs16,
     ];
 
-    /// As on the command line.
+    /// Returns the name that the command line uses.
     pub(crate) fn name(self) -> String {
         let value = self.to_possible_value().expect("no work is hidden");
         value.get_name().to_owned()
     }
 
-    /// For a table.
+    /// Returns the name to show in tables.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Work::Write1 => "writes, 1 client",
@@ -84,7 +84,7 @@ impl Work {
         }
     }
 
-    /// Operations under way.
+    /// Returns the number of operations in flight.
     pub(crate) fn clients(self) -> usize {
         match self {
             Work::Write1 => 1,

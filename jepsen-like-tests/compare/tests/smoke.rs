@@ -1,5 +1,5 @@
-//! `compare` as a user runs it, for a moment and without the systems that must be installed first, but for PostgreSQL
-//! where it is there. No speed is asserted.
+//! Runs `compare` briefly, as a user would. Leaves out the systems that need installing, except PostgreSQL if it is
+//! installed. Asserts nothing about speed.
 
 use std::fs::Permissions;
 use std::io::{BufRead, BufReader};
@@ -12,7 +12,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-/// Then its tests have nothing to look at.
+/// The error message that makes the PostgreSQL tests skip themselves.
 const NO_POSTGRES: &str = "postgres is not installed";
 
 fn compare(dir: &Path, line: &str) -> Command {
@@ -25,12 +25,12 @@ fn run(dir: &Path, line: &str) -> Output {
     compare(dir, line).output().expect("it was built with this test")
 }
 
-/// On the disk of the build: what is in memory is refused.
+/// Creates a directory in the build folder, because `compare` refuses in-memory file systems.
 fn dir() -> tempfile::TempDir {
     tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory can be made")
 }
 
-/// For PostgreSQL: where root runs the tests it is run by another user, who must be able to go there.
+/// Creates a directory that all users can enter, because under root PostgreSQL runs as another user.
 fn dir_for_all() -> tempfile::TempDir {
     let mut made = tempfile::Builder::new();
     made.permissions(Permissions::from_mode(0o755));
@@ -63,7 +63,7 @@ fn quorate_and_the_bare_handler_are_compared() {
     assert_eq!(
         cells.len(),
         10 + 5,
-        "all work of the one, and what the other does: {json}"
+        "ten workloads for Quorate and five for the bare handler: {json}"
     );
     for cell in cells {
         let medians = &cell["medians"];
@@ -108,10 +108,10 @@ fn an_interrupted_run_leaves_nothing_behind() {
         .stdout(Stdio::null())
         .spawn()
         .expect("it was built with this test");
-    // It says so when the first cluster is about to be started.
+    // `compare` prints this line just before it starts the first cluster.
     let mut said = BufReader::new(child.stderr.take().expect("it is piped")).lines();
     said.find(|line| line.as_ref().is_ok_and(|line| line.contains("fetching")))
-        .expect("it tells what it does")
+        .expect("it prints its progress")
         .expect("it is text");
     let begun = Instant::now();
     while entries(dir.path()).is_empty() {
@@ -214,7 +214,7 @@ fn what_cannot_be_done_is_said_before_anything_is_started() {
         ("--only postgres --postgres /no/such/postgres", "/no/such/postgres"),
         (
             "--only nats --work read-one",
-            "none of these systems does any of this work",
+            "none of the selected systems supports any of the selected workloads",
         ),
         ("--rounds 0", "--rounds"),
     ] {

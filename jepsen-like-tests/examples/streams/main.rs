@@ -1,14 +1,14 @@
-//! Measures event streams, for docs/PERFORMANCE.md: the memory of those who listen to quiet rooms and to busy ones,
-//! how long a message takes to reach two thousand readers, what that costs the node, and what a reader notices of
-//! others who do not read. Three nodes and all clients share this machine; all streams are on one node, the leader.
-//! Every reader checks that he gets each message once and in order. What it prints is Markdown.
+//! Measures event streams: the memory per reader of quiet and of busy rooms, how long a message takes to reach two
+//! thousand readers, what that costs the node, and how stalled readers affect the others. Three nodes and all clients
+//! share this machine, and all streams are on the leader. Every reader checks that it gets each message once and in
+//! order. Prints Markdown for docs/PERFORMANCE.md.
 //!
 //! ```text
 //! cargo run --release --locked -p quorate-torture --example streams
 //! ```
 //!
-//! QUORATE_BIN names the binary. QUORATE_IDLE and QUORATE_ACTIVE are the numbers of readers, 10,000 and 2,000 if they
-//! are not set; QUORATE_SECONDS is the length of each measurement, 20.
+//! QUORATE_BIN names the binary. QUORATE_IDLE and QUORATE_ACTIVE are the numbers of idle and active readers (default:
+//! 10,000 and 2,000). QUORATE_SECONDS is the length of each measurement (default: 20).
 
 mod node;
 mod reader;
@@ -33,18 +33,18 @@ use tokio::task::JoinSet;
 use crate::node::Node;
 use crate::reader::{Clock, Frame, Place, Reader, Seen};
 
-/// Streams that are opened at once.
+/// The number of streams that are opened concurrently.
 const OPENED_AT_ONCE: usize = 64;
-/// As whom they read: what a user may read is asked for him, unlike for root.
+/// The number of users that the readers act as. They do not act as root, because root skips the permission checks.
 const USERS: usize = 100;
-/// Quiet rooms, in which the idle readers are.
+/// The number of quiet rooms, which the idle readers follow.
 const QUIET_ROOMS: usize = 1000;
-/// Deliveries a second: few enough for two cores with everything on them.
+/// A rate that is low enough for two cores that run all nodes and clients.
 const DELIVERIES_PER_SECOND: usize = 5000;
 const TEXT_BYTES: usize = 256;
-/// After the last message was acknowledged.
+/// How long readers may take to receive the last message after it was acknowledged.
 const ARRIVES_WITHIN: Duration = Duration::from_secs(20);
-/// The allocator gives freed memory back after ten seconds.
+/// The delay before memory is measured. The allocator releases freed memory after ten seconds.
 const SETTLE: Duration = Duration::from_secs(12);
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
@@ -68,7 +68,7 @@ async fn main() -> Result<()> {
     for n in 0..USERS {
         cluster.create_user(id, &user(n)).await?;
     }
-    // What the sends themselves cost, and what the node has in memory when it has worked for a while.
+    // Measure the cost of sends without readers. This also warms the node up before its memory is measured.
     let alone = run.busy_rooms("warm", 20, 0, 0.0).await?;
     let alone = run.busy_rooms("alone", 20, 0, alone.cpu_per_send_us()).await?;
     tokio::time::sleep(SETTLE).await;
@@ -130,7 +130,7 @@ fn number(name: &str, default: usize) -> Result<usize> {
     }
 }
 
-/// As whom the reader reads.
+/// Returns the user that a reader acts as.
 fn user(reader: usize) -> String {
     format!("reader-{}", reader % USERS)
 }
@@ -139,10 +139,10 @@ fn mb(bytes: u64) -> f64 {
     bytes as f64 / 1e6
 }
 
-/// The soft limit of open files is often too low for so many sockets; the nodes raise their own.
+/// Raises the soft limit on open files, which is often too low for this many sockets. The nodes raise their own.
 fn raise_open_files(sockets: usize) -> Result<()> {
     let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
-    ensure!(hard >= sockets as u64 + 512, "too few open files are permitted: {hard}");
+    ensure!(hard >= sockets as u64 + 512, "the limit on open files is too low: {hard}");
     Ok(setrlimit(Resource::RLIMIT_NOFILE, hard, hard)?)
 }
 
@@ -155,15 +155,15 @@ struct Run<'a> {
     lasts: Duration,
 }
 
-/// What came of a load.
+/// The results of one measurement.
 struct Load {
     sends: usize,
     times: Vec<Duration>,
     lasted: Duration,
     cpu: Duration,
-    /// Of a send that nobody listens to; 0: it is what was measured.
+    /// The baseline CPU microseconds of a send without readers, or 0 if this measurement is the baseline.
     send_us: f64,
-    /// None where the build does not count them.
+    /// The number of events that the node encoded, or `None` if the build lacks that metric.
     written_out: Option<f64>,
     reader_bytes: f64,
 }
@@ -195,7 +195,7 @@ impl Load {
     }
 }
 
-/// p50, p99 and the largest, in milliseconds.
+/// Returns p50, p99 and the maximum, in milliseconds.
 fn percentiles(times: &[Duration]) -> [f64; 3] {
     let mut times = times.to_vec();
     times.sort();
@@ -213,7 +213,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// So many readers, spread over the rooms, all from now on.
+    /// Opens `readers` streams, spread over the rooms. Each starts at the current end of its room.
     async fn open(&self, readers: usize, rooms: &[String]) -> Result<Vec<(Reader, Frame)>> {
         let mut opened = Vec::with_capacity(readers);
         while opened.len() < readers {
@@ -227,7 +227,7 @@ impl Run<'_> {
         Ok(opened)
     }
 
-    /// CPU seconds a second while nothing is sent.
+    /// Returns the node's CPU seconds per second while nothing is sent.
     async fn quiet_cpu(&self) -> Result<f64> {
         let (before, begun) = (self.node.cpu()?, Instant::now());
         tokio::time::sleep(self.lasts).await;
@@ -239,7 +239,7 @@ impl Run<'_> {
         self.cluster.metric(self.id, metric).await.ok()
     }
 
-    /// Sends to each of the rooms at a steady pace, with so many readers in all of them together.
+    /// Sends to each room at a steady rate, with `readers` readers spread over the rooms.
     async fn busy_rooms(&self, name: &str, rooms: usize, readers: usize, send_us: f64) -> Result<Load> {
         let rooms: Vec<String> = (0..rooms).map(|n| format!("{name}-{n}")).collect();
         self.create_rooms(&rooms).await?;
@@ -256,7 +256,7 @@ impl Run<'_> {
         tokio::time::sleep(SETTLE).await;
         let listening = self.node.memory()?;
 
-        // As many sends as 2,000 readers take, whether there are readers or not.
+        // Use the rate that gives DELIVERIES_PER_SECOND with 2,000 readers, whether or not there are readers.
         let per_second = DELIVERIES_PER_SECOND as f64 / 2000.0;
         let per_second = if rooms.len() == 1 {
             per_second
@@ -290,8 +290,8 @@ impl Run<'_> {
         })
     }
 
-    /// Sends what belongs to a measurement, one message after the other at a steady pace, and returns how many. What is
-    /// late is made up for.
+    /// Sends messages one at a time at a steady rate for the length of a measurement, and returns their number. After a
+    /// delay, it sends faster to catch up.
     async fn send_steadily(&self, room: &str, per_second: f64, text_bytes: usize) -> Result<u64> {
         let begun = Instant::now();
         let all = (per_second * self.lasts.as_secs_f64()).ceil() as u64;
@@ -305,7 +305,7 @@ impl Run<'_> {
         Ok(all)
     }
 
-    /// Waits until every reader has the last message of his room; he checks himself that none is missing.
+    /// Waits until every reader has the last message of its room. The readers check for gaps themselves.
     async fn all_have_come(&self, places: &[(usize, Arc<Place>)], sent: &[u64]) -> Result<()> {
         eventually("every reader has every message", ARRIVES_WITHIN, async || {
             let behind = places

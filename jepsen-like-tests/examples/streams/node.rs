@@ -1,4 +1,4 @@
-//! What the system says of a node's process.
+//! Reads the CPU time and memory of a node's process from `/proc`.
 
 use std::fs;
 use std::time::Duration;
@@ -17,25 +17,25 @@ impl Node {
     pub(crate) fn of(cluster: &Cluster, id: u64) -> Result<Self> {
         let ticks = sysconf(SysconfVar::CLK_TCK)?.context("the system has no clock ticks")?;
         Ok(Self {
-            pid: cluster.node(id).process().id().context("the node was started")?,
+            pid: cluster.node(id).process().id().context("the node is not running")?,
             ticks_per_second: ticks as f64,
         })
     }
 
-    /// In the kernel and outside of it, of all threads, since the start.
+    /// Returns the user and system time of all threads since the process started.
     pub(crate) fn cpu(&self) -> Result<Duration> {
         let stat = fs::read_to_string(format!("/proc/{}/stat", self.pid))?;
-        // The name in brackets may hold anything.
-        let (_, rest) = stat.rsplit_once(')').context("a process has a name")?;
+        // The process name, in parentheses, may contain any character.
+        let (_, rest) = stat.rsplit_once(')').context("the line has no process name")?;
         let fields: Vec<&str> = rest.split_whitespace().collect();
         let ticks = |field: usize| anyhow::Ok(fields.get(field).context("the line is too short")?.parse::<u64>()?);
-        // Fields 14 and 15 of proc(5); the state, the third one, is the first here.
+        // `utime` and `stime` are fields 14 and 15 in proc(5), and `fields` starts at field 3.
         Ok(Duration::from_secs_f64(
             (ticks(11)? + ticks(12)?) as f64 / self.ticks_per_second,
         ))
     }
 
-    /// Bytes that are resident.
+    /// Returns the resident memory in bytes.
     pub(crate) fn memory(&self) -> Result<u64> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.pid))?;
         let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));

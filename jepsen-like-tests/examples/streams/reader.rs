@@ -1,5 +1,5 @@
-//! A stream's reader that costs so little that two thousand of them fit beside the nodes: a bare socket, one task,
-//! and of each frame only what is checked.
+//! A stream reader that is cheap enough to run two thousand times next to the nodes. It uses a bare socket and one
+//! task, and parses only the fields that it checks.
 
 use std::io;
 use std::net::SocketAddr;
@@ -12,23 +12,23 @@ use serde::Deserialize;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpSocket, TcpStream};
 
-/// What all readers of a run saw.
+/// The observations of all readers in a run.
 #[derive(Debug, Default)]
 pub(crate) struct Seen {
-    /// From the moment at which a message was sent until a reader had it.
+    /// The time from sending a message until a reader received it, for each delivery.
     pub(crate) times: Vec<Duration>,
-    /// What was not the next message, and why streams ended.
+    /// Errors: messages that were out of order, and the reasons why streams ended.
     pub(crate) wrong: Vec<String>,
 }
 
-/// One reader's place in its room.
+/// One reader's progress in its room.
 #[derive(Debug, Default)]
 pub(crate) struct Place {
-    /// The last message that came; 0: none yet.
+    /// The seq of the last message received, or 0 before the first.
     pub(crate) seq: AtomicU64,
 }
 
-/// A message's text begins with the time at which it was sent: nanoseconds of this clock.
+/// The clock for delivery times. A message's text ends with its send time, in nanoseconds on this clock.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Clock(Instant);
 
@@ -66,19 +66,19 @@ pub(crate) struct Frame {
 #[derive(Debug)]
 pub(crate) struct Reader {
     socket: TcpStream,
-    /// As it came, not decoded yet.
+    /// Received bytes that are not decoded yet.
     raw: Vec<u8>,
-    /// Of the frame that is on its way.
+    /// Decoded bytes that have not been returned as a frame yet.
     text: Vec<u8>,
-    /// Bytes that are left of the chunk.
+    /// The bytes that remain in the current HTTP chunk.
     chunk: usize,
-    /// The last chunk has come.
+    /// Whether the last chunk has arrived.
     has_ended: bool,
 }
 
 impl Reader {
-    /// Opens the stream of the room; its first frame is the bookmark of where it stands. `receive_bytes`: what the
-    /// kernel may hold for a reader who does not read.
+    /// Opens the room's stream. Also returns the first frame, a bookmark with the starting position. `receive_bytes`
+    /// sets the size of the socket's receive buffer.
     pub(crate) async fn open(
         node: SocketAddr,
         room: &str,
@@ -114,15 +114,15 @@ impl Reader {
             if let Some(end) = find(&self.raw, b"\r\n\r\n") {
                 return Ok(String::from_utf8(self.raw.drain(..end + 4).collect())?);
             }
-            ensure!(self.receive().await?, "the node ended the connection before its head");
+            ensure!(self.receive().await?, "the node closed the connection before the headers");
         }
     }
 
-    /// False at the end.
+    /// Reads more bytes from the socket. Returns false at the end of the connection.
     async fn receive(&mut self) -> Result<bool> {
         loop {
             self.socket.readable().await?;
-            // Not kept: most readers wait.
+            // Use a temporary buffer to save memory, because most readers are idle.
             let mut buffer = [0; 16 << 10];
             match self.socket.try_read(&mut buffer) {
                 Ok(bytes) => {
@@ -135,7 +135,7 @@ impl Reader {
         }
     }
 
-    /// Moves what has come of the chunks' contents to the text.
+    /// Decodes the chunked encoding, and moves the contents from `raw` to `text`.
     fn decode(&mut self) -> Result<()> {
         let mut at = 0;
         while !self.has_ended {
@@ -149,7 +149,7 @@ impl Reader {
                 }
                 continue;
             }
-            // What ends the chunk before stands before the size of the next one.
+            // Skip the line break that ends the previous chunk.
             let line = rest.strip_prefix(b"\r\n").unwrap_or(rest);
             let Some(end) = find(line, b"\r\n") else { break };
             let size = std::str::from_utf8(&line[..end])?;
@@ -164,7 +164,7 @@ impl Reader {
         Ok(())
     }
 
-    /// None at the end of the stream.
+    /// Returns the next frame, or `None` at the end of the stream.
     pub(crate) async fn next(&mut self) -> Result<Option<Frame>> {
         loop {
             if let Some(end) = find(&self.text, b"\n\n") {
@@ -186,7 +186,7 @@ impl Reader {
         }
     }
 
-    /// Reads for as long as the stream goes on, and notes what comes.
+    /// Reads until the stream ends or fails, and records the deliveries and the reason for the end.
     pub(crate) async fn follow(mut self, place: Arc<Place>, seen: Arc<Mutex<Seen>>, clock: Clock) {
         let why = loop {
             match self.next().await {
@@ -207,13 +207,13 @@ fn take(frame: &Frame, place: &Place, seen: &Mutex<Seen>, clock: Clock) -> Resul
     match frame.event.as_str() {
         "bookmark" => return Ok(()),
         "message" => {}
-        other => bail!("an event {other}: {frame:?}"),
+        other => bail!("unexpected event {other}: {frame:?}"),
     }
     let message = message(frame)?;
     let before = place.seq.swap(message.seq, Ordering::Relaxed);
     ensure!(
         message.seq == before + 1,
-        "message {} came behind {before}",
+        "message {} came after {before}",
         message.seq
     );
     let took = clock.since(message.text)?;

@@ -1,5 +1,5 @@
-//! A busy room, and beside its readers others who open a stream and read nothing: what the first notice, and what
-//! becomes of the second.
+//! Measures a busy room in which some clients open a stream and read nothing: how they affect the normal readers, and
+//! what happens to them.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -13,19 +13,18 @@ use tokio::task::JoinSet;
 use crate::reader::{self, Frame, Place, Reader, Seen};
 use crate::{ARRIVES_WITHIN, Run, mb, percentiles, user};
 
-/// A room with texts so large, and so many a second, fills the sockets of those who do not read.
+/// This text size and the rate below are enough to fill the sockets of the slow readers.
 const LARGE_TEXT_BYTES: usize = 16 << 10;
 const LARGE_PER_SECOND: f64 = 60.0;
 const FAST_READERS: usize = 50;
 const SLOW_READERS: usize = 50;
-/// What the kernel may hold for a reader who does not read.
+/// The size of a slow reader's socket receive buffer.
 const SLOW_RECEIVE_BYTES: u32 = 16 << 10;
 const GIVEN_UP_WITHIN: Duration = Duration::from_secs(60);
-/// All of them.
 pub(crate) const READERS: usize = FAST_READERS + SLOW_READERS;
 
 impl Run<'_> {
-    /// With and without them, twice.
+    /// Measures the room without and with slow readers, twice.
     pub(crate) async fn beside_slow_readers(&self) -> Result<()> {
         println!(
             "\nA room with texts of {LARGE_TEXT_BYTES} bytes, {LARGE_PER_SECOND} a second, and {FAST_READERS} readers:\n"
@@ -38,8 +37,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// A room of large texts, with readers and with others who open a stream and read nothing of it, until the node
-    /// has given them up; then they read what there is, and resume.
+    /// Sends large texts to a room with normal readers and `slow` readers that read nothing. After the node has dropped
+    /// the slow readers, they read what is left in their sockets and resume.
     async fn beside(&self, slow: usize) -> Result<()> {
         static RUN: AtomicUsize = AtomicUsize::new(0);
         let room = format!("large-{}", RUN.fetch_add(1, Ordering::Relaxed));
@@ -69,7 +68,7 @@ impl Run<'_> {
         let begun = Instant::now();
         let sent = tokio::select! {
             sent = self.send_steadily(&room, LARGE_PER_SECOND, LARGE_TEXT_BYTES) => sent?,
-            failed = watch => { failed?; unreachable!("it looks for ever") }
+            failed = watch => { failed?; unreachable!("the loop never ends") }
         };
         self.all_have_come(&places, &[sent]).await?;
         let lasted = begun.elapsed();
@@ -107,11 +106,11 @@ impl Run<'_> {
         self.cluster.metric(self.id, "quorate_http_slow_consumers_total").await
     }
 
-    /// Reads what a stream has left that was given up, resumes, and checks that every message has come once. True if
-    /// the stream said why it ended.
+    /// Reads the rest of a dropped stream, resumes it, and checks that every message arrives once. Returns whether the
+    /// stream reported why it ended.
     async fn read_late(&self, mut reader: Reader, first: Frame, room: &str, sent: u64) -> Result<bool> {
         let (mut last_id, mut seq, mut was_told) = (first.id, 0, false);
-        // A connection that was cut has an end, but no end of its stream.
+        // Treat an error as the end, because the node may cut the connection without ending the stream.
         while let Ok(Some(frame)) = reader.next().await {
             match frame.event.as_str() {
                 "message" => self.is_next(&frame, &mut seq)?,
@@ -135,7 +134,7 @@ impl Run<'_> {
         let message = reader::message(frame)?;
         ensure!(
             message.seq == *seq + 1,
-            "a slow reader got {} behind {seq}",
+            "a slow reader got {} after {seq}",
             message.seq
         );
         *seq = message.seq;

@@ -1,8 +1,8 @@
-// Judges one register of a history with Porcupine:
+// Checks one register of a history for linearizability with Porcupine:
 //
 //	torture export history.jsonl --format porcupine --key register-0 | go run .
 //
-// The last line says how many events there were, and Ok, Illegal or Unknown (not decided in time).
+// The last line of output gives the number of events and the result: Ok, Illegal or Unknown (timed out).
 package main
 
 import (
@@ -32,12 +32,12 @@ type call struct {
 
 // The value of a return.
 type answer struct {
-	// Of a cas it is the pair that was asked for, which says nothing new.
+	// For a compare-and-set, this only repeats the requested pair.
 	Value   interface{} `json:"value"`
 	Unknown bool        `json:"unknown"`
 }
 
-// What is asked for, ready for the search.
+// A parsed call, which is the model's input.
 type operation struct {
 	name     string
 	old, new string
@@ -55,7 +55,7 @@ var register = porcupine.Model{
 		case state == asked.old:
 			return true, asked.new
 		default:
-			// A compare-and-set that is known to have been applied found what it expected.
+			// The value did not match, which is legal only if the outcome of the compare-and-set is unknown.
 			return got.Unknown, state
 		}
 	},

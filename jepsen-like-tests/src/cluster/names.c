@@ -1,5 +1,5 @@
 /* A name server for one process, loaded with LD_PRELOAD. The name 127-0-0-5.quorate.test has the address 127.0.0.5.
- * The file that QUORATE_TEST_NAME_SERVER names holds a delay in milliseconds; a negative one makes look-ups fail.
+ * QUORATE_TEST_NAME_SERVER names a file with a delay in milliseconds. A negative delay makes look-ups fail.
  * All other names go to the C library. */
 #define _GNU_SOURCE
 #include <dlfcn.h>

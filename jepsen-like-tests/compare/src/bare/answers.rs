@@ -1,4 +1,4 @@
-//! What the bare handler answers: bytes and headers that Quorate has given to the same requests.
+//! The bare handler's canned responses: the bodies and headers that Quorate returned for the same requests.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
@@ -15,10 +15,10 @@ use serde::{Deserialize, Serialize};
 use crate::systems::{MESSAGES, Quorate};
 use crate::work::PAGE;
 
-/// Asked at once, and for how long.
+/// The number of concurrent requests while fetching the responses.
 const AT_ONCE: usize = 16;
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
-/// What every server sets by itself.
+/// Headers that every HTTP server sets itself, and that are therefore not copied.
 const SERVERS_OWN: [HeaderName; 4] = [
     header::CONTENT_LENGTH,
     header::DATE,
@@ -26,7 +26,7 @@ const SERVERS_OWN: [HeaderName; 4] = [
     header::TRANSFER_ENCODING,
 ];
 
-/// As they are handed to the process of the handler, in a file.
+/// The responses in the form in which a file passes them to the handler's process.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Answers {
     tag: String,
@@ -34,11 +34,11 @@ pub(crate) struct Answers {
     sent_headers: Vec<(String, String)>,
     message_headers: Vec<(String, String)>,
     page_headers: Vec<(String, String)>,
-    /// By path and query.
+    /// Response bodies by path and query.
     bodies: BTreeMap<String, String>,
 }
 
-/// As the handler uses them.
+/// The responses in the form in which the handler serves them.
 pub(super) struct Ready {
     pub(super) sent_headers: HeaderMap,
     pub(super) message_headers: HeaderMap,
@@ -47,7 +47,8 @@ pub(super) struct Ready {
 }
 
 impl Answers {
-    /// Asks the leader for every message and every page that the generator will ask for, and sends a message.
+    /// Fetches every message and page that the generator will request from the leader. Also sends one message, to
+    /// record the headers of that response.
     pub(crate) async fn fetch(quorate: &Quorate) -> Result<Self> {
         let asked = reqwest::Client::builder().no_proxy().timeout(ANSWER_WITHIN).build()?;
         let url = |path: &str| format!("{}{path}", quorate.leader());
@@ -71,7 +72,7 @@ impl Answers {
             .map_ok(|(path, _, body)| (path, body))
             .try_collect()
             .await
-            .context("failed to fetch the answers of Quorate")?;
+            .context("failed to fetch Quorate's responses")?;
         let sent = asked
             .post(url(&room(0)))
             .header(header::CONTENT_TYPE, "application/json")
@@ -106,11 +107,11 @@ impl Answers {
 
     pub(super) fn load(file: &Path) -> Result<Self> {
         let opened = File::open(file).with_context(|| format!("failed to open {}", file.display()))?;
-        serde_json::from_reader(BufReader::new(opened)).with_context(|| format!("{} is not of compare", file.display()))
+        serde_json::from_reader(BufReader::new(opened)).with_context(|| format!("{} has a bad format", file.display()))
     }
 
     pub(super) fn ready(self) -> Result<Ready> {
-        ensure!(!self.bodies.is_empty(), "there is nothing to answer");
+        ensure!(!self.bodies.is_empty(), "the file contains no responses");
         Ok(Ready {
             sent_headers: headers(&self.sent_headers)?,
             message_headers: headers(&self.message_headers)?,

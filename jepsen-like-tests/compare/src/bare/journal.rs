@@ -1,4 +1,4 @@
-//! One file: whoever waits is written in one piece and synced once, then all of them are answered.
+//! An append-only file with group commit: all waiting messages are written together, synced once, then acknowledged.
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use anyhow::{Context, Result};
 use tokio::sync::{mpsc, oneshot};
 
-/// Messages that wait to be written. Whoever finds all places taken waits.
+/// The maximum number of messages waiting to be written. Senders wait when the queue is full.
 const QUEUE: usize = 4096;
 
 pub(super) struct Journal {
@@ -25,17 +25,17 @@ struct Order {
     placed: oneshot::Sender<u64>,
 }
 
-/// What was synced, for reading.
+/// The synced messages and their index, for reading.
 struct Written {
     file: File,
     first_seq: u64,
-    /// By room, in the order of seqs: where a text begins, and its length. Held for one batch or one look-up, never
-    /// across an await.
+    /// For each room, the offset and length of each text, in seq order. The lock is held for one batch or one look-up,
+    /// never across an await.
     rooms: Mutex<HashMap<String, Vec<(u64, usize)>>>,
 }
 
 impl Journal {
-    /// Of each room the first message gets `first_seq`.
+    /// Creates the file. The first message of each room gets `first_seq`.
     pub(super) fn open(path: &Path, first_seq: u64) -> Result<Self> {
         let file = OpenOptions::new().read(true).append(true).create_new(true).open(path);
         let file = file.with_context(|| format!("failed to create {}", path.display()))?;
@@ -52,12 +52,12 @@ impl Journal {
         Ok(Self { orders, written })
     }
 
-    /// Returns the message's seq, when it is synced.
+    /// Appends a message, and returns its seq once it is synced.
     pub(super) async fn append(&self, room: String, text: String) -> u64 {
         let (placed, seq) = oneshot::channel();
         let order = Order { room, text, placed };
-        // The writer ends with the process, and no earlier.
-        self.orders.send(order).await.expect("the writer is there");
+        // The writer thread runs until the process exits.
+        self.orders.send(order).await.expect("the writer is running");
         seq.await.expect("the writer answers each order")
     }
 
@@ -77,7 +77,7 @@ impl Journal {
     }
 }
 
-/// Ends the process when the disk fails: nothing may be acknowledged then.
+/// Writes and syncs batches of messages. Exits the process if the disk fails, so that nothing more is acknowledged.
 fn write(written: &Written, mut orders: mpsc::Receiver<Order>) {
     let mut bytes = Vec::new();
     let mut batch = Vec::new();
@@ -89,7 +89,7 @@ fn write(written: &Written, mut orders: mpsc::Receiver<Order>) {
         }
         let mut places = Vec::with_capacity(batch.len());
         for Order { room, text, .. } in &batch {
-            // Enough to read the file without the index: lengths, room, text.
+            // Store both lengths, the room and the text, so that the file could be read without the index.
             bytes.extend((room.len() as u32).to_le_bytes());
             bytes.extend((text.len() as u32).to_le_bytes());
             bytes.extend(room.as_bytes());
@@ -109,7 +109,7 @@ fn write(written: &Written, mut orders: mpsc::Receiver<Order>) {
         for (Order { room, placed, .. }, place) in batch.drain(..).zip(places) {
             let texts = rooms.entry(room).or_default();
             texts.push(place);
-            // Who has given up is gone.
+            // The sender may have stopped waiting.
             let _ = placed.send(written.first_seq + texts.len() as u64 - 1);
         }
     }
@@ -140,6 +140,6 @@ mod tests {
         for (room, seq) in [("茶", 10), ("茶", 28), ("茶", 0), ("none", 11)] {
             assert_eq!(journal.read(room, seq).expect("the file is there"), None);
         }
-        assert!(Journal::open(&path, 1).is_err(), "another's file is not written to");
+        assert!(Journal::open(&path, 1).is_err(), "an existing file is refused");
     }
 }

@@ -1,6 +1,6 @@
-//! The bare handler: what one request of HTTP for each message costs at least, with the same JSON and one synced file, and
-//! what a read costs whose bytes lie in memory. It speaks as much of the contract as the generator's own code for
-//! Quorate needs, so that nothing differs on that side.
+//! The bare handler, a baseline for the lowest possible cost of one HTTP request per message. A write parses the same
+//! JSON as Quorate and syncs one file. A read returns bytes from memory. The handler implements just enough of the API
+//! for the generator to use the same code as for Quorate.
 
 mod answers;
 mod journal;
@@ -24,7 +24,7 @@ use self::journal::Journal;
 use crate::flags;
 use crate::systems::FIRST_SEQ;
 
-/// As long as those of Quorate.
+/// A fixed timestamp with the same length as Quorate's.
 const TIME: &str = "2026-01-01T00:00:00.000Z";
 
 struct Handler {
@@ -32,20 +32,20 @@ struct Handler {
     journal: Journal,
 }
 
-/// Serves until the process is ended.
+/// Serves until the process is killed.
 pub(crate) fn serve(flags: &flags::Bare) -> Result<()> {
     let handler = Handler {
         answers: Answers::load(&flags.answers)?.ready()?,
         journal: Journal::open(&flags.journal, FIRST_SEQ)?,
     };
-    // As many threads as there are cores, as `quorate` has them.
+    // One worker thread per core, as in `quorate`.
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     runtime.block_on(async {
         let listener = TcpListener::bind(flags.listen)
             .await
             .with_context(|| format!("failed to listen on {}", flags.listen))?;
         let listener = listener.tap_io(|socket| {
-            // A socket that is gone already needs no setting.
+            // Ignore the error, which means that the socket is already closed.
             let _ = socket.set_nodelay(true);
         });
         axum::serve(listener, router(handler)).await.context("failed to serve")
@@ -78,7 +78,7 @@ async fn send(
         sender: sender.unwrap_or("root").to_owned(),
         status: "committed".to_owned(),
     };
-    let body = serde_json::to_vec(&sent).expect("wire types have no keys but strings");
+    let body = serde_json::to_vec(&sent).expect("all map keys of wire types are strings");
     (StatusCode::CREATED, handler.answers.sent_headers.clone(), body).into_response()
 }
 
@@ -89,7 +89,7 @@ async fn read_page(State(handler): State<Arc<Handler>>, uri: Uri) -> Response {
     }
 }
 
-/// One of those that Quorate had answered, or else one that was sent here: for the reading back.
+/// Returns Quorate's canned response for the message, or else a message that was sent here and is being read back.
 async fn read_message(
     State(handler): State<Arc<Handler>>,
     Path((room, seq)): Path<(String, u64)>,
@@ -125,6 +125,6 @@ async fn read_message(
         redacted_at: None,
         attributes: None,
     };
-    let body = serde_json::to_vec(&message).expect("wire types have no keys but strings");
+    let body = serde_json::to_vec(&message).expect("all map keys of wire types are strings");
     (handler.answers.message_headers.clone(), body).into_response()
 }

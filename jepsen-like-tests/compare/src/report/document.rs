@@ -1,8 +1,8 @@
-//! Paragraphs and tables, as Markdown and as text.
+//! Renders paragraphs and tables as Markdown or as plain text.
 
 use comfy_table::{ContentArrangement, Table, presets};
 
-/// Where nobody says how wide a line may be.
+/// The table width to use when the terminal's width is unknown.
 const WIDTH: u16 = 180;
 
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ impl Document {
         self.blocks.push(Block::Table(header, rows));
     }
 
-    /// To be pasted into a page.
+    /// Renders the document as Markdown.
     pub(super) fn markdown(&self) -> String {
         let block = |block: &Block| match block {
             Block::Paragraph(text) => format!("{text}\n"),
@@ -40,7 +40,7 @@ impl Document {
         self.blocks.iter().map(block).collect::<Vec<_>>().join("\n")
     }
 
-    /// For a terminal.
+    /// Renders the document for a terminal.
     pub(super) fn text(&self) -> String {
         let block = |block: &Block| match block {
             Block::Paragraph(text) => format!("{text}\n"),

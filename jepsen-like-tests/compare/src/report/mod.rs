@@ -1,4 +1,4 @@
-//! A run written down: for people, for docs/PERFORMANCE.md, and for programs.
+//! Formats a run's results as terminal text, as Markdown for docs/PERFORMANCE.md, and as JSON.
 
 mod document;
 
@@ -17,7 +17,7 @@ use crate::work::Work;
 
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct Settings {
-    /// Those that are finished.
+    /// The number of finished rounds.
     pub(crate) rounds: u64,
     pub(crate) duration_s: f64,
     pub(crate) warm_up_s: f64,
@@ -53,7 +53,7 @@ struct Cell<'a> {
     work: Work,
     system: Subject,
     medians: Medians,
-    /// Quorate's rate, divided by this one's.
+    /// Quorate's rate divided by this system's rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     quorate_ratio: Option<f64>,
     rounds: &'a [Sample],
@@ -101,9 +101,9 @@ impl<'a> Report<'a> {
         }
     }
 
-    /// `compare.json` and `compare.md` in this directory.
+    /// Writes `compare.json` and `compare.md` to this directory.
     pub(crate) fn write(&self, out: &Path) -> Result<()> {
-        let json = serde_json::to_string_pretty(self).expect("there are no keys but strings") + "\n";
+        let json = serde_json::to_string_pretty(self).expect("all map keys are strings") + "\n";
         for (name, content) in [("compare.json", json), ("compare.md", self.document().markdown())] {
             let path = out.join(name);
             std::fs::write(&path, content).with_context(|| format!("failed to write {}", path.display()))?;
@@ -111,7 +111,7 @@ impl<'a> Report<'a> {
         Ok(())
     }
 
-    /// For people on a terminal.
+    /// Renders the report for a terminal.
     pub(crate) fn text(&self) -> String {
         self.document().text()
     }

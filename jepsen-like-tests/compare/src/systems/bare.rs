@@ -1,4 +1,4 @@
-//! The bare handler: this program, started as a process of its own.
+//! Starts and drives the bare handler, which is this program running as a separate process.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ pub(crate) struct Bare {
 }
 
 impl Bare {
-    /// With the answers that Quorate gave to the same requests.
+    /// Starts the handler with the responses that were recorded from Quorate.
     pub(crate) async fn start(program: &Program, answers: &Answers) -> Result<Self> {
         let mut servers = program.servers("bare")?;
         let file = servers.path("answers.json");

@@ -1,4 +1,4 @@
-//! Three nodes of etcd with its default settings: the leader's kv store, over gRPC.
+//! Starts three etcd nodes with default settings, and drives the leader's key-value store over gRPC.
 
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
@@ -17,15 +17,15 @@ use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
 use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Work};
 
-/// Values below each prefix before any work: those are read. As many as Quorate's messages of a room.
+/// The number of values stored under each prefix for the read workloads. It matches Quorate's messages per room.
 const VALUES: u64 = super::quorate::MESSAGES;
-/// One answer of so many is compared with what was put, as with the others.
+/// One in this many responses is compared with the stored values, as for the other systems.
 const CHECKED: u64 = 16;
 
 pub(crate) struct Etcd {
     servers: Servers,
     leader: Endpoint,
-    /// Work that was done: writes of each have keys of their own.
+    /// The number of workloads started so far. It gives each workload its own keys.
     works: u64,
 }
 
@@ -64,7 +64,7 @@ impl Etcd {
     }
 
     async fn connect(&self, clients: usize) -> Result<Vec<Channel>> {
-        // Each handshake is short; all at once they are as many as the clients' later.
+        // Open all connections at once. Handshakes are short, and the workload uses this many connections anyway.
         let connections = (0..clients.min(SOCKETS)).map(|_| self.leader.connect());
         try_join_all(connections).await.context("failed to connect to etcd")
     }
@@ -114,12 +114,12 @@ impl System for Etcd {
                 measure(gets, work, how, &self.servers).await
             }
             Work::Lock200 => measure(Locks::new(channels, work.clients()).await?, work, how, &self.servers).await,
-            Work::Batch8 | Work::Batch16 | Work::BatchWs16 => bail!("etcd has no {}", work.title()),
+            Work::Batch8 | Work::Batch16 | Work::BatchWs16 => bail!("etcd does not support {}", work.title()),
         }
     }
 }
 
-/// Values under keys that nobody had.
+/// A workload that puts values under new keys.
 struct Puts {
     channels: Vec<Channel>,
     texts: Texts,
@@ -161,13 +161,13 @@ impl Target for Puts {
         match &found[..] {
             [value] if holds(&self.texts, value, *number) => Ok(()),
             other => Err(Unheld::Lie(format!(
-                "key {number:x} was acknowledged, and there is {other:?}"
+                "key {number:x} was acknowledged, but a read returned {other:?}"
             ))),
         }
     }
 }
 
-/// Linearizable reads of what was put before: one value, or a range.
+/// A workload of linearizable reads of the stored values, either one value or a range.
 struct Gets {
     channels: Vec<Channel>,
     texts: Texts,
@@ -202,7 +202,7 @@ impl Target for Gets {
                     .zip(&found)
                     .all(|(place, value)| holds(&self.texts, value, place));
             if !right {
-                let words = format!("{} values from {first} in {room}, of {}", found.len(), self.count);
+                let words = format!("{} values from {first} in {room}, expected {}", found.len(), self.count);
                 return Err(Fault::Wrong(words));
             }
         }
@@ -214,7 +214,7 @@ impl Target for Gets {
     }
 }
 
-/// Keys of a room are in order, and one after the last would follow them.
+/// Returns the key of a stored value. Keys sort by `place`, so the key after the last can serve as a range's end.
 fn read_key(room: usize, place: u64) -> Bytes {
     format!("r{room}/{place:016x}").into()
 }
@@ -232,7 +232,7 @@ pub(super) fn fault(status: &Status) -> Fault {
     })
 }
 
-/// Waits until all members know the same leader, and says where it is.
+/// Waits until all members agree on a leader, and returns its endpoint.
 async fn wait_leader(servers: &Servers, urls: &[String; 3]) -> Result<Endpoint> {
     let patience = Patience::new("etcd has a leader", READY_WITHIN);
     loop {
@@ -258,6 +258,6 @@ async fn leader(urls: &[String; 3]) -> Result<Endpoint> {
     known.dedup();
     match (&known[..], found) {
         ([leader], Some(endpoint)) if *leader != 0 => Ok(endpoint),
-        _ => bail!("the members know these leaders: {known:?}"),
+        _ => bail!("the members report these leaders: {known:?}"),
     }
 }

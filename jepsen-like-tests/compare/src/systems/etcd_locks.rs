@@ -1,4 +1,4 @@
-//! Owners who wait for one lock of etcd's lock service, measured as `quorate bench locks` does it.
+//! A workload in which many owners compete for one lock of etcd's lock service, measured as in `quorate bench locks`.
 
 use std::convert::Infallible;
 use std::sync::Mutex;
@@ -13,20 +13,20 @@ use super::etcd::fault;
 use super::etcd_wire::{grant_lease, lock, unlock};
 
 const NAME: &[u8] = b"compare-lock";
-/// Longer than any warm-up and work together, so that no lease needs a renewal.
+/// The lease's ttl. It is longer than any warm-up and workload together, so that no lease needs renewing.
 const LEASE: Duration = Duration::from_secs(3 * 3600);
 const HAND_OVER: usize = 0;
-/// The lock was free: the time of the call.
+/// The kind of operation in which the lock was free. Its latency is that of the call.
 const ACQUIRE: usize = 1;
 
 pub(super) struct Locks {
     channels: Vec<Channel>,
-    /// When the last holder began to give the lock back. Held for one swap.
+    /// The time when the last holder began to release the lock. The mutex is held for one swap.
     released: Mutex<Option<Instant>>,
 }
 
 impl Locks {
-    /// Each owner gets a lease of its own, before the work: those who share a lease share the lock.
+    /// Grants each owner its own lease in advance, because owners that share a lease would share the lock.
     pub(super) async fn new(channels: Vec<Channel>, owners: usize) -> Result<Self> {
         let grants = (0..owners).map(|owner| grant_lease(&channels[0], lease_of(owner), LEASE.as_secs()));
         try_join_all(grants).await.context("failed to get leases")?;
@@ -72,7 +72,7 @@ impl Target for Locks {
     }
 }
 
-/// 0 would let etcd choose.
+/// Returns the owner's lease id. It is never 0, which would make etcd choose an id.
 fn lease_of(owner: usize) -> u64 {
     owner as u64 + 1
 }

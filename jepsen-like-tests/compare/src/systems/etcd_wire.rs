@@ -1,5 +1,5 @@
-//! As much of etcd's gRPC as is needed, over Tonic: fields of `rpc.proto`, `kv.proto` and `v3lock.proto` by their
-//! numbers. They are few, and so they are written and read here by hand, as Protocol Buffers have them.
+//! A minimal gRPC client for etcd, built on Tonic. The field numbers come from `rpc.proto`, `kv.proto` and
+//! `v3lock.proto`. Only a few fields are needed, so the Protocol Buffers encoding is written by hand.
 
 use axum::http::uri::PathAndQuery;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -15,7 +15,7 @@ const LEASE_GRANT: &str = "/etcdserverpb.Lease/LeaseGrant";
 const LOCK: &str = "/v3lockpb.Lock/Lock";
 const UNLOCK: &str = "/v3lockpb.Lock/Unlock";
 
-/// The types of fields that there are, by their numbers.
+/// The Protocol Buffers wire types.
 const VARINT: u64 = 0;
 const FIXED_64: u64 = 1;
 const LENGTH: u64 = 2;
@@ -27,16 +27,16 @@ pub(super) struct Put {
     pub(super) value: Bytes,
 }
 
-/// Linearizable: that is what it is unless a field is set that is not here.
+/// A range request. It is linearizable, which is etcd's default.
 #[derive(Debug)]
 pub(super) struct Range {
     pub(super) key: Bytes,
-    /// Empty: only `key`; else all below this one.
+    /// The exclusive end of the range. If it is empty, only `key` is read.
     pub(super) end: Bytes,
     pub(super) limit: u64,
 }
 
-/// Who answered a question for his state, and who leads as far as he knows; 0: nobody.
+/// The id of the member that answered a status request, and the id of its leader (0 if it knows none).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Standing {
     pub(super) member: u64,
@@ -47,7 +47,7 @@ pub(super) async fn put(channel: &Channel, put: &Put) -> Result<(), Status> {
     call(channel, PUT, put.encode()).await.map(drop)
 }
 
-/// The values, in the order of their keys.
+/// Returns the values in the range, in key order.
 pub(super) async fn range(channel: &Channel, range: &Range) -> Result<Vec<Bytes>, Status> {
     values(call(channel, RANGE, range.encode()).await?).ok_or_else(|| foreign(RANGE))
 }
@@ -63,7 +63,7 @@ pub(super) async fn grant_lease(channel: &Channel, lease: u64, ttl_s: u64) -> Re
     call(channel, LEASE_GRANT, request.freeze()).await.map(drop)
 }
 
-/// Waits for the lock. Answers with the key that holds it.
+/// Waits for the lock, and returns the key that holds it.
 pub(super) async fn lock(channel: &Channel, name: &[u8], lease: u64) -> Result<Bytes, Status> {
     let mut request = BytesMut::new();
     put_bytes(&mut request, 1, name);
@@ -83,7 +83,7 @@ pub(super) async fn unlock(channel: &Channel, key: &[u8]) -> Result<(), Status> 
 }
 
 fn foreign(path: &str) -> Status {
-    Status::data_loss(format!("the answer to {path} is not of etcd"))
+    Status::data_loss(format!("the response to {path} is malformed"))
 }
 
 async fn call(channel: &Channel, path: &'static str, request: Bytes) -> Result<Bytes, Status> {
@@ -95,7 +95,7 @@ async fn call(channel: &Channel, path: &'static str, request: Bytes) -> Result<B
     Ok(grpc.unary(Request::new(request), path, Plain).await?.into_inner())
 }
 
-/// Messages as they are on the wire: who calls has encoded them, and decodes them.
+/// A codec that passes bytes through unchanged. The caller encodes and decodes the messages.
 #[derive(Debug, Default, Clone, Copy)]
 struct Plain;
 
@@ -154,7 +154,8 @@ impl Range {
     }
 }
 
-/// Of a `RangeResponse`: field 2 is a `KeyValue`, whose field 5 is the value. One that is empty is left out.
+/// Extracts the values of a `RangeResponse`. Field 2 is a `KeyValue`, whose field 5 is the value. That field is absent
+/// if the value is empty.
 fn values(mut answer: Bytes) -> Option<Vec<Bytes>> {
     let mut found = Vec::new();
     while answer.has_remaining() {
@@ -172,7 +173,7 @@ fn values(mut answer: Bytes) -> Option<Vec<Bytes>> {
 }
 
 impl Standing {
-    /// Of a `StatusResponse`: field 1 is a header, whose field 2 is the member; field 4 is the leader.
+    /// Decodes a `StatusResponse`. Field 1 is a header, whose field 2 is the member. Field 4 is the leader.
     fn decode(mut answer: Bytes) -> Option<Self> {
         let mut this = Self { member: 0, leader: 0 };
         while answer.has_remaining() {
@@ -195,11 +196,11 @@ impl Standing {
 enum Field {
     Number(u64),
     Bytes(Bytes),
-    /// Of no interest here.
+    /// A fixed-width field, whose value is skipped.
     Fixed,
 }
 
-/// The next field and its number; none if this is no message.
+/// Reads the next field and its number. Returns `None` if the bytes are malformed.
 fn field(from: &mut Bytes) -> Option<(u64, Field)> {
     let tag = varint(from)?;
     let field = match tag & 7 {
@@ -274,13 +275,13 @@ mod tests {
 
     #[test]
     fn answers_are_read_and_what_is_none_is_told_from_them() {
-        // Header (cluster 1, member 7, revision 3); a pair (key, revisions, version, value) and one without a value;
-        // more; count.
+        // A header (cluster 1, member 7, revision 3), a pair (key, revisions, version, value), a pair without a value,
+        // and the fields `more` and `count`.
         let answer = b"\x0a\x06\x08\x01\x10\x07\x18\x03\x12\x0c\x0a\x01k\x10\x02\x18\x02\x20\x01\x2a\x01v\x12\x03\x0a\x01l\x18\x01\x20\x02";
         let found = values(Bytes::from_static(answer)).expect("it is well-formed");
         assert_eq!(found, [&b"v"[..], b""]);
         assert_eq!(values(Bytes::new()), Some(vec![]));
-        // Header (member 7), version, size, leader 300, and fixed fields, which etcd has none of.
+        // A header (member 7), version, size, leader 300, and two fixed-width fields, which etcd itself never sends.
         let answer = b"\x0a\x02\x10\x07\x12\x063.4.23\x18\x80\x01\x20\xac\x02\x55aaaa\x59bbbbbbbb";
         let found = Standing::decode(Bytes::from_static(answer)).expect("it is well-formed");
         assert_eq!(found, Standing { member: 7, leader: 300 });

@@ -1,4 +1,4 @@
-//! The systems: how each is started, and how its work is driven.
+//! Starts each system and drives its workloads.
 
 mod bare;
 mod etcd;
@@ -26,13 +26,13 @@ use crate::figures::Sample;
 use crate::servers::Servers;
 use crate::work::Work;
 
-/// An operation without an answer for so long is dropped, and counted.
+/// The time-out of an operation. After it, the operation is dropped and counted as an error.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-/// Of a room, the first message that is written by the work.
+/// The seq of the first message that a workload writes to a room.
 pub(crate) const FIRST_SEQ: u64 = MESSAGES + 1;
 
-/// How all work is done.
+/// The settings that all workloads share.
 #[derive(Debug, Clone)]
 pub(crate) struct How {
     pub(crate) warm_up: Duration,
@@ -41,7 +41,7 @@ pub(crate) struct How {
     pub(crate) rooms: usize,
 }
 
-/// A program, and where its directories are to be.
+/// A server binary, and the folder in which to create its data directories.
 #[derive(Debug, Clone)]
 pub(crate) struct Program {
     pub(crate) binary: PathBuf,
@@ -58,14 +58,14 @@ impl Program {
     }
 }
 
-/// A system that runs.
+/// A running system.
 #[async_trait(?Send)]
 pub(crate) trait System {
-    /// Has it do the work, which must be one that it does.
+    /// Runs and measures a workload, which the system must support.
     async fn work(&mut self, work: Work, how: &How) -> Result<Sample>;
 }
 
-/// Drives the target in the closed loop, and looks at what that costs the servers and the generator.
+/// Drives the target in a closed loop, and measures the CPU time of the servers and of the generator.
 async fn measure(target: impl Target, work: Work, how: &How, servers: &Servers) -> Result<Sample> {
     let plan = Plan {
         load: Load::Closed {

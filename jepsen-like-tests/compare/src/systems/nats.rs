@@ -1,4 +1,4 @@
-//! Three nodes of nats-server: a stream of JetStream with three replicas, in files.
+//! Starts three nats-server nodes, and drives a file-based JetStream stream with three replicas.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -21,24 +21,24 @@ use crate::servers::{READY_WITHIN, Servers, free_ports};
 use crate::work::{SOCKETS, VALUE_BYTES, Work};
 
 const STREAM: &str = "compare";
-/// One attempt to make the stream, which fails until the servers have found each other.
+/// The time-out of one attempt to create the stream. Attempts fail until the servers have found each other.
 const MAKE_WITHIN: Duration = Duration::from_secs(2);
 
-/// When a server syncs what it has written.
+/// When a server syncs its writes.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Syncing {
-    /// From time to time
+    /// Periodically.
     Default,
-    /// Before it answers
+    /// Before it acknowledges a write.
     Always,
 }
 
 impl Syncing {
-    /// `sync_interval: always` came with 2.10.0, but only from here on it also holds for the Raft log, by which the
-    /// followers acknowledge.
+    /// The first version in which `sync_interval: always` also covers the Raft log, from which followers acknowledge.
+    /// The setting itself exists since 2.10.0.
     pub(crate) const ALWAYS_SINCE: &str = "2.10.23";
 
-    /// Whether a server of this version can always sync before it answers.
+    /// Returns whether a server of this version can sync before every acknowledgement.
     pub(crate) fn can_be_always(version: &str) -> bool {
         let numbers = |version: &str| {
             let mut numbers = version.split('.').map(|number| number.parse::<u32>().unwrap_or(0));
@@ -83,7 +83,7 @@ impl Nats {
 impl System for Nats {
     async fn work(&mut self, work: Work, how: &How) -> Result<Sample> {
         if !matches!(work, Work::Write1 | Work::Write64 | Work::Write256 | Work::Write1024) {
-            bail!("JetStream has no {}", work.title());
+            bail!("JetStream does not support {}", work.title());
         }
         let connections = (0..work.clients().min(SOCKETS)).map(|_| async_nats::connect(&self.leader));
         let clients = try_join_all(connections).await.context("failed to connect to NATS")?;
@@ -96,16 +96,16 @@ impl System for Nats {
     }
 }
 
-/// Messages, each with its acknowledgement.
+/// A workload that publishes messages, and waits for each acknowledgement.
 struct Publishes {
-    /// One a connection.
+    /// One context per connection.
     streams: Vec<Context>,
     subjects: Vec<String>,
     texts: Texts,
 }
 
 impl Target for Publishes {
-    /// The number of the text, and its place in the stream.
+    /// The number of the text, and its sequence number in the stream.
     type Receipt = (u64, u64);
 
     fn kinds(&self) -> &'static [&'static str] {
@@ -154,7 +154,7 @@ fn fault(error: &PublishError) -> Fault {
     })
 }
 
-/// What is not said here is as nats-server has it.
+/// Returns a server's configuration file. All other settings keep their defaults.
 fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, sync: Syncing) -> Result<String> {
     let mut text = String::new();
     writeln!(text, "server_name: {name}")?;
@@ -176,7 +176,7 @@ fn config(name: &str, client: u16, route: u16, routes: &[String], store: &Path, 
     Ok(text)
 }
 
-/// Makes the stream as soon as that is possible, and says which server leads it.
+/// Creates the stream, retrying until that succeeds. Returns the index of the server that leads it.
 async fn make_stream(servers: &Servers, addresses: &[String]) -> Result<usize> {
     let patience = Patience::new("JetStream has a stream with three replicas", READY_WITHIN);
     loop {
@@ -207,7 +207,7 @@ async fn try_to_make_stream(addresses: &[String]) -> Result<usize> {
     let leader = cluster.leader.context("the stream has no leader")?;
     let id = leader.strip_prefix("nats-").and_then(|id| id.parse().ok());
     id.filter(|id| *id < addresses.len())
-        .with_context(|| format!("the stream's leader has a foreign name: {leader}"))
+        .with_context(|| format!("the stream's leader has an unknown name: {leader}"))
 }
 
 #[cfg(test)]
@@ -217,7 +217,7 @@ mod tests {
     #[test]
     fn the_configuration_names_what_differs_and_nothing_else() {
         let routes = ["nats://127.0.0.1:3".to_owned(), "nats://127.0.0.1:4".to_owned()];
-        let of = |sync| config("nats-0", 1, 3, &routes, Path::new("/var/tmp/a b"), sync).expect("memory takes it");
+        let of = |sync| config("nats-0", 1, 3, &routes, Path::new("/var/tmp/a b"), sync).expect("writing succeeds");
         let expected = "server_name: nats-0\nlisten: \"127.0.0.1:1\"\njetstream { store_dir: \"/var/tmp/a b\" }\ncluster {\n  \
                         name: compare\n  listen: \"127.0.0.1:3\"\n  routes: [\"nats://127.0.0.1:3\", \"nats://127.0.0.1:4\"]\n}\n";
         assert_eq!(of(Syncing::Default), expected);

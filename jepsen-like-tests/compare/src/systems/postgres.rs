@@ -1,5 +1,5 @@
-//! PostgreSQL: a primary and two standbys, one of which must have synced a commit before it is answered. Each message
-//! is an INSERT.
+//! Starts and drives a PostgreSQL primary with two standbys. One standby must sync a commit before it is acknowledged.
+//! Each message is one INSERT.
 
 use std::fmt::Write as _;
 use std::fs::{File, OpenOptions, Permissions};
@@ -24,13 +24,13 @@ use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, find, free_ports};
 use crate::work::{PAGE, SOCKETS, VALUE_BYTES, Work};
 
-/// One answer of so many is compared with what was inserted, as with the others.
+/// One in this many responses is compared with the inserted rows, as for the other systems.
 const CHECKED: u64 = 16;
-/// Numbers of messages that each work has in a room.
+/// The number of seqs that are reserved for each workload in a room.
 const SEQS_OF_A_WORK: u64 = 1 << 40;
 /// The owner of the database.
 const USER: &str = "compare";
-/// PostgreSQL refuses to be root, who starts it as the first of these that exists.
+/// PostgreSQL refuses to run as root. Under root, it runs as the first of these users that exists.
 const SERVER_USERS: [&str; 2] = ["postgres", "nobody"];
 
 const TABLE: &str = "CREATE TABLE messages (room integer, seq bigint, sender text NOT NULL, text text NOT NULL, \
@@ -42,13 +42,13 @@ const STANDBYS: &str = "SELECT count(*) FROM pg_stat_replication WHERE state = '
 pub(crate) struct Postgres {
     servers: Servers,
     connections: Arc<[Connection]>,
-    /// Work that was done: writes of each have numbers of their own.
+    /// The number of workloads started so far. It gives each workload its own range of seqs.
     works: u64,
 }
 
 impl Postgres {
     pub(crate) async fn start(program: &Program, rooms: usize) -> Result<Self> {
-        // An "immediate shutdown": nothing is tidied up.
+        // SIGQUIT is PostgreSQL's "immediate shutdown", which skips all clean-up.
         let mut servers = program.servers("postgres")?.ended_by(Signal::SIGQUIT);
         let starter = Starter::new(&servers.path(""))?;
         let password = password()?;
@@ -69,7 +69,7 @@ impl Postgres {
         config.host("127.0.0.1").port(ports[0]).dbname("postgres");
         config.user(USER).password(password);
         make_table(&servers, &config).await?;
-        // With a connection for each of 256 clients it is slower.
+        // Limit the number of connections, because PostgreSQL is slower with one for each of 256 clients.
         let connections = (0..SOCKETS).map(|_| Connection::open(&config));
         let connections = try_join_all(connections)
             .await
@@ -115,7 +115,7 @@ impl System for Postgres {
                 measure(self.inserts(how.rooms), work, how, &self.servers).await
             }
             Work::ReadOne | Work::ReadPage => {
-                // The planner must know what was written. PostgreSQL looks by itself too, but only once a minute.
+                // Update the planner's statistics. PostgreSQL does that automatically too, but only once a minute.
                 self.connections[0].client.batch_execute("ANALYZE messages").await?;
                 let selects = Selects {
                     connections: self.connections.clone(),
@@ -126,13 +126,13 @@ impl System for Postgres {
                 measure(selects, work, how, &self.servers).await
             }
             Work::Lock200 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => {
-                bail!("PostgreSQL has no {}", work.title())
+                bail!("PostgreSQL does not support {}", work.title())
             }
         }
     }
 }
 
-/// To the primary, with what is asked there.
+/// A connection to the primary, with its prepared statements.
 struct Connection {
     client: Client,
     insert: Statement,
@@ -156,12 +156,12 @@ impl Connection {
 
 async fn connect(config: &Config) -> Result<Client, Error> {
     let (client, connection) = config.connect(NoTls).await?;
-    // It ends with the client, who is told when it fails.
+    // The task ends when the client is dropped. If the connection fails, the client's calls return errors.
     tokio::spawn(connection);
     Ok(client)
 }
 
-/// Messages with numbers that nobody had.
+/// A workload that inserts messages with new seqs.
 struct Inserts {
     connections: Arc<[Connection]>,
     texts: Texts,
@@ -207,13 +207,13 @@ impl Target for Inserts {
         match &found[..] {
             [row] if holds(&self.texts, row, *number) => Ok(()),
             other => Err(Unheld::Lie(format!(
-                "message {seq} of room {room} was acknowledged, and there is {other:?}"
+                "message {seq} of room {room} was acknowledged, but a read returned {other:?}"
             ))),
         }
     }
 }
 
-/// Reads of what was inserted before: one message, or a page.
+/// A workload that reads the stored messages, either one message or a page.
 struct Selects {
     connections: Arc<[Connection]>,
     texts: Texts,
@@ -243,7 +243,7 @@ impl Target for Selects {
             let right = found.len() as u64 == self.count
                 && (first..).zip(&found).all(|(place, row)| holds(&self.texts, row, place));
             if !right {
-                let words = format!("{} messages from {first} in {room}, of {}", found.len(), self.count);
+                let words = format!("{} messages from {first} in {room}, expected {}", found.len(), self.count);
                 return Err(Fault::Wrong(words));
             }
         }
@@ -255,7 +255,7 @@ impl Target for Selects {
     }
 }
 
-/// As the table has them.
+/// Converts a room and a seq to the types of the table's columns.
 fn key(room: u64, seq: u64) -> (i32, i64) {
     (room as i32, seq as i64)
 }
@@ -271,18 +271,18 @@ fn fault(error: &Error) -> Fault {
     }
 }
 
-/// Starts programs of PostgreSQL as somebody whom they accept.
+/// Starts PostgreSQL's programs as a user other than root.
 struct Starter {
     folder: PathBuf,
     setpriv: Option<PathBuf>,
-    /// None: whoever runs this program.
+    /// The user to switch to, or `None` to keep the current user.
     user: Option<User>,
 }
 
 impl Starter {
-    /// For programs that write into this directory.
+    /// Prepares `folder`, so that the programs can write to it.
     fn new(folder: &Path) -> Result<Self> {
-        // The password is kept there.
+        // Make the folder private, because it holds the password.
         std::fs::set_permissions(folder, Permissions::from_mode(0o700))?;
         let setpriv = find(None, "setpriv");
         let mut user = None;
@@ -306,12 +306,12 @@ impl Starter {
         })
     }
 
-    /// The program and its arguments, behind what it takes to start it. However this process dies, a server of
-    /// PostgreSQL then ends its own processes first.
+    /// Returns the command line that runs the program as the right user. It also sets a parent-death signal, so that a
+    /// PostgreSQL server stops its child processes if this process dies.
     fn command(&self, program: &Path, args: &[&str]) -> (PathBuf, Vec<String>) {
         let mut words = Vec::new();
         if self.user.is_some() {
-            // The user may not be allowed to be where root is.
+            // Change directory, because the user may have no access to root's working directory.
             words.extend(["env".to_owned(), format!("--chdir={}", self.folder.display())]);
         }
         if let Some(setpriv) = &self.setpriv {
@@ -328,14 +328,14 @@ impl Starter {
     }
 }
 
-/// Other users of the machine reach the port too, and whoever owns a database can run programs.
+/// Returns a random password. Other users of this machine can reach the port, and a database owner can run programs.
 fn password() -> Result<String> {
     let mut bytes = [0; 16];
     File::open("/dev/urandom")?.read_exact(&mut bytes)?;
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// A new database in the directory of the first name, and copies of it.
+/// Creates a database in the directory `names[0]`, and copies it to the other two.
 async fn make_data(
     servers: &mut Servers,
     starter: &Starter,
@@ -345,7 +345,7 @@ async fn make_data(
 ) -> Result<()> {
     let file = servers.path("password");
     std::fs::write(&file, password)?;
-    // Only who may look into the directory can.
+    // The server's user must be able to read the file. The directory's permissions keep others out.
     std::fs::set_permissions(&file, Permissions::from_mode(0o644))?;
     let data = names.each_ref().map(|name| servers.path(name).display().to_string());
     let args = [
@@ -366,18 +366,18 @@ async fn make_data(
             postgres.display(),
             starter.folder.display()
         ),
-        None => "failed to make a database".to_owned(),
+        None => "failed to create a database".to_owned(),
     })?;
     for copy in &data[1..] {
         let (binary, args) = starter.command(Path::new("cp"), &["-R", &data[0], copy]);
         servers.run("cp", &binary, args).await?;
     }
-    // Nothing of this is to be written while work is measured.
+    // Flush these files now, so that they are not written during a measurement.
     tokio::task::spawn_blocking(nix::unistd::sync).await?;
     Ok(())
 }
 
-/// What is not said here is as initdb has it. The first is the primary.
+/// Returns the settings to append to initdb's defaults. Server 0 is the primary.
 fn settings(id: usize, ports: &[u16], password: &str) -> Result<String> {
     let mut text = String::new();
     writeln!(text, "listen_addresses = '127.0.0.1'")?;
@@ -397,7 +397,7 @@ fn settings(id: usize, ports: &[u16], password: &str) -> Result<String> {
     Ok(text)
 }
 
-/// Waits until both standbys follow: before that, no commit is answered.
+/// Waits until both standbys are streaming, then creates the table. Without a standby, a commit would block.
 async fn make_table(servers: &Servers, config: &Config) -> Result<()> {
     let patience = Patience::new("PostgreSQL has two synchronous standbys", READY_WITHIN);
     loop {
@@ -425,7 +425,7 @@ mod tests {
 
     #[test]
     fn a_commit_waits_for_any_one_of_two_standbys() {
-        let of = |id| settings(id, &[5, 6, 7], "secret").expect("memory takes it");
+        let of = |id| settings(id, &[5, 6, 7], "secret").expect("writing succeeds");
         let primary = "listen_addresses = '127.0.0.1'\nport = 5\nunix_socket_directories = ''\nsynchronous_commit = on\n\
                        synchronous_standby_names = 'ANY 1 (standby_1, standby_2)'\n";
         assert_eq!(of(0), primary);

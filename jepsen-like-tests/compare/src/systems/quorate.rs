@@ -1,4 +1,4 @@
-//! Three nodes of `quorate`, asked through the same code as that of `quorate bench`.
+//! Starts three `quorate` nodes, and drives them with the same code as `quorate bench`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,17 +17,17 @@ use crate::figures::Sample;
 use crate::servers::{READY_WITHIN, Servers, free_ports};
 use crate::work::{BATCH, PAGE, SOCKETS, VALUE_BYTES, Work};
 
-/// Users that are made, members of every room: the senders.
+/// The number of users. They are members of every room, and send the messages.
 pub(crate) const MEMBERS: usize = 8;
-/// Messages of each room before any work: those are read.
+/// The number of messages stored in each room for the read workloads.
 pub(crate) const MESSAGES: u64 = 100;
-/// WebSockets that batches go over.
+/// The number of WebSockets that carry batches.
 const BATCH_SOCKETS: usize = 8;
-/// For what is made before the work and read back after it.
+/// The deadline for requests that prepare a workload or read its writes back.
 const STAGE_DEADLINE: Duration = Duration::from_secs(60);
-/// An owner waits for the lock almost as long as the generator waits for an answer.
+/// How long an owner waits for the lock. It is just below the generator's time-out for an operation.
 const LOCK_WAIT: Duration = Duration::from_secs(9);
-/// A name that tells runs apart begins with this.
+/// The prefix of the tag that distinguishes one run's rooms and users from another's.
 const PREFIX: &str = "compare";
 
 pub(crate) struct Quorate {
@@ -67,7 +67,7 @@ impl Quorate {
         })
     }
 
-    /// The client URL of the node that led when all were ready.
+    /// Returns the client URL of the node that was the leader when all nodes became ready.
     pub(crate) fn leader(&self) -> &str {
         &self.leader
     }
@@ -108,7 +108,7 @@ impl System for Quorate {
     }
 }
 
-/// Work that is one request of HTTP after the other: the same for Quorate and for the bare handler.
+/// Runs a workload that consists of plain HTTP requests. Quorate and the bare handler share this code.
 pub(super) async fn over_http(
     work: Work,
     how: &How,
@@ -126,12 +126,12 @@ pub(super) async fn over_http(
             measure(pages, work, how, servers).await
         }
         Work::Write1024 | Work::Lock200 | Work::Batch8 | Work::Batch16 | Work::BatchWs16 => {
-            bail!("{} is no such work", work.title())
+            bail!("{} is not a plain HTTP workload", work.title())
         }
     }
 }
 
-/// All requests to this node, each client with a connection.
+/// Returns an HTTP/1.1 transport that sends all requests to this node, with one connection per client.
 pub(super) fn http(node: &str, clients: usize) -> Result<Arc<Http>> {
     let wiring = Wiring {
         nodes: vec![node.to_owned()],
@@ -143,7 +143,7 @@ pub(super) fn http(node: &str, clients: usize) -> Result<Arc<Http>> {
     Ok(Arc::new(Http::new(&wiring)?))
 }
 
-/// For what is made before the work and read back after it.
+/// Returns a client for preparing a workload and reading its writes back.
 pub(super) fn client(urls: &[impl AsRef<str>]) -> Result<Client> {
     let options = Options {
         deadline: STAGE_DEADLINE,
@@ -162,7 +162,7 @@ pub(super) fn wanted(rooms: usize) -> Wanted {
     }
 }
 
-/// Waits until every node is ready, and says which leads.
+/// Waits until every node is ready, and returns the leader's URL.
 async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
     let patience = Patience::new("all nodes of Quorate are ready", READY_WITHIN);
     let probe = reqwest::Client::builder()
@@ -188,13 +188,13 @@ async fn wait_ready(servers: &Servers, urls: &[String]) -> Result<String> {
         }
         match leader {
             Some(leader) => return Ok(leader),
-            None => patience.again("nobody leads").await?,
+            None => patience.again("there is no leader").await?,
         }
     }
 }
 
-/// The program that was built with this one.
+/// Returns the path of the `quorate` binary next to this program.
 pub(crate) fn beside_this_program() -> Result<PathBuf> {
-    let own = std::env::current_exe().context("this program has no path")?;
+    let own = std::env::current_exe().context("failed to find this program's path")?;
     Ok(own.with_file_name("quorate"))
 }
