@@ -36,11 +36,11 @@ const START: Position = Position {
 };
 
 /// Turns the audit on, as if a node exported it from this point on.
-fn follow(node: &Node) {
-    follow_at(&node.replica);
+fn enable_audit(node: &Node) {
+    enable_audit_at(&node.replica);
 }
 
-fn follow_at(replica: &MemoryReplica) {
+fn enable_audit_at(replica: &MemoryReplica) {
     let begin = KeepAudit {
         node: 1,
         position: Some(START),
@@ -63,7 +63,7 @@ fn line(record: &Record) -> String {
 }
 
 /// Waits until the audit has a record of this action, then returns all such records as text.
-async fn told(node: &Node, deed: Deed) -> Vec<String> {
+async fn wait_for_records(node: &Node, deed: Deed) -> Vec<String> {
     let found = in_time(async {
         loop {
             let mut found = records(node);
@@ -104,9 +104,9 @@ async fn sign_in(node: &Node, user: &str, password: &str) -> String {
 }
 
 #[tokio::test]
-async fn the_audit_tells_who_did_what_and_no_secret() {
+async fn the_audit_records_who_did_what_and_no_secret() {
     let node = Node::with(accounts());
-    follow(&node);
+    enable_audit(&node);
 
     let ann = json!({"user": "ann", "password": "SECRET-1", "email": "SECRET@b"});
     node.post("/v1/users", ann).await.expect(201);
@@ -204,7 +204,7 @@ async fn the_audit_tells_who_did_what_and_no_secret() {
 #[tokio::test]
 async fn an_admin_who_reads_and_signs_out_is_named() {
     let node = Node::with(accounts());
-    follow(&node);
+    enable_audit(&node);
     let bob = admin_and_den(&node, "bob", &[]).await;
     node.replica.fail_next_write(ReplicaError::NoLeader);
     by(&node, &bob, "GET", "/v1/rooms/den", Value::Null).await.expect(200);
@@ -218,17 +218,17 @@ async fn an_admin_who_reads_and_signs_out_is_named() {
         .await
         .expect(204);
     assert_eq!(
-        told(&node, Deed::ReadRoom).await,
+        wait_for_records(&node, Deed::ReadRoom).await,
         ["room.read Done by bob [Room(\"den\")]"]
     );
 }
 
 /// Notes taken within a second of the previous note are batched, so the second one is still pending at shutdown.
 #[tokio::test]
-async fn a_node_that_goes_down_tells_what_it_has_just_refused() {
+async fn shutdown_flushes_pending_audit_notes() {
     let node = Served::start(|_| ()).await;
-    follow_at(&node.replica);
-    let told = || records_at(&node.replica).len();
+    enable_audit_at(&node.replica);
+    let record_count = || records_at(&node.replica).len();
     for room in ["first", "second"] {
         let mut socket = node.connect().await;
         let head = format!("DELETE /v1/rooms/{room} HTTP/1.1\r\nhost: q\r\nx-quorate-user: nobody");
@@ -237,7 +237,7 @@ async fn a_node_that_goes_down_tells_what_it_has_just_refused() {
         let answer = read_to_end(&mut socket).await;
         assert!(answer.starts_with("HTTP/1.1 401 "), "{answer}");
         in_time(async {
-            while told() == 0 {
+            while record_count() == 0 {
                 tokio::task::yield_now().await;
             }
         })
@@ -251,7 +251,7 @@ async fn a_node_that_goes_down_tells_what_it_has_just_refused() {
 #[tokio::test]
 async fn a_change_of_the_cluster_waits_for_the_audit_until_its_deadline() {
     let node = Node::with(accounts());
-    follow(&node);
+    enable_audit(&node);
     node.replica.hold(true);
     let root = format!("Bearer {ROOT_TOKEN}");
     let headers = [("authorization", &*root), ("request-timeout-ms", "100")];
@@ -260,9 +260,9 @@ async fn a_change_of_the_cluster_waits_for_the_audit_until_its_deadline() {
 }
 
 #[tokio::test]
-async fn a_stream_that_goes_on_because_its_reader_is_an_admin_is_told() {
+async fn a_stream_that_continues_by_admin_rights_is_audited() {
     let node = Node::with(accounts());
-    follow(&node);
+    enable_audit(&node);
     let bob = admin_and_den(&node, "bob", &["bob"]).await;
     let token = format!("Bearer {bob}");
     let _stream = Stream::open(&node, "/v1/rooms/den/stream", &[("authorization", &*token)]).await;
@@ -270,21 +270,21 @@ async fn a_stream_that_goes_on_because_its_reader_is_an_admin_is_told() {
         .await
         .expect(204);
     assert_eq!(
-        told(&node, Deed::ReadRoom).await,
+        wait_for_records(&node, Deed::ReadRoom).await,
         ["room.read Done by bob [Room(\"den\")]"]
     );
 }
 
 #[tokio::test]
-async fn a_search_in_the_rooms_of_others_is_told() {
+async fn a_search_in_the_rooms_of_others_is_audited() {
     for query in ["tea", "coffee&room=den"] {
         let node = Node::furnished().await;
         node.say("hall", &["tea"]).await;
         node.say("den", &["tea"]).await;
-        follow(&node);
+        enable_audit(&node);
         crate::search::page(&node, "root", query).await;
         assert_eq!(
-            told(&node, Deed::ReadRoom).await,
+            wait_for_records(&node, Deed::ReadRoom).await,
             ["room.read Done by root [Room(\"den\")]"]
         );
     }
@@ -306,9 +306,9 @@ async fn without_an_audit_nothing_is_noted() {
     assert_eq!(writes().last().unwrap().0.request_id, "r-1");
 
     // A pending note of the first refusal would be written before this note, or together with it.
-    follow(&node);
+    enable_audit(&node);
     refused().await;
-    told(&node, Deed::DeleteRoom).await;
+    wait_for_records(&node, Deed::DeleteRoom).await;
     let writes = writes();
     let notes = writes.iter().filter_map(|(envelope, _)| match &envelope.command {
         Command::NoteAudit(NoteAudit { notes }) => Some(notes),

@@ -65,7 +65,7 @@ async fn unread_streams_of_one_caller_wait_for_each_other_and_keep_nobody_else_w
 }
 
 #[tokio::test]
-async fn a_stream_that_waits_for_room_misses_nothing() {
+async fn a_stream_that_waits_for_budget_misses_nothing() {
     let (node, _) = with_backlog().await;
     let mut current = [
         Stream::open(&node, STREAM, &ANN).await,
@@ -100,7 +100,7 @@ async fn a_stream_that_waits_for_room_misses_nothing() {
 }
 
 #[tokio::test]
-async fn a_small_backlog_needs_no_room() {
+async fn a_small_backlog_needs_no_budget() {
     let (node, _) = with_backlog().await;
     node.say("den", &["short"; 40]).await;
     let page = request("GET", "/v1/rooms/hall/messages?after=0", &ANN, "");
@@ -110,7 +110,7 @@ async fn a_small_backlog_needs_no_room() {
 }
 
 #[tokio::test]
-async fn an_unread_answer_of_a_service_does_not_hold_up_its_streams() {
+async fn an_unread_response_does_not_block_the_streams_of_a_service() {
     let (node, _) = with_backlog().await;
     node.send("PATCH", "/v1/users/ann", &[], r#"{"role": "service"}"#)
         .await

@@ -93,7 +93,7 @@ async fn a_page_may_end_inside_a_batch() {
 }
 
 #[tokio::test]
-async fn a_poll_waits_for_a_wanted_change_and_ends_with_its_time_or_its_node() {
+async fn a_poll_ends_on_a_matching_change_a_time_out_or_shutdown() {
     let node = Node::furnished().await;
     let (woken, ()) = tokio::join!(page(&node, "wait_ms=60000&room=den"), async {
         until_waiting(&node, 1).await;
@@ -110,7 +110,7 @@ async fn a_poll_waits_for_a_wanted_change_and_ends_with_its_time_or_its_node() {
 }
 
 #[tokio::test]
-async fn only_admins_and_services_read_it_and_only_with_sound_values() {
+async fn the_feed_needs_an_admin_or_service_and_valid_parameters() {
     let node = Node::furnished().await;
     node.ask("GET", "/v1/changes", &[ANN]).await.problem(403, "forbidden");
     let role = r#"{"role":"service"}"#;

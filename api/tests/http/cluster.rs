@@ -26,7 +26,7 @@ const ROUTES: [(&str, &str, &str); 5] = [
     ("GET", VERIFY, ""),
 ];
 
-fn four() -> Value {
+fn node_four() -> Value {
     json!({"id": 4, "client_url": "http://127.0.0.1:7104", "peer_addr": "127.0.0.1:7204"})
 }
 
@@ -53,12 +53,12 @@ fn answer_verify(node: &Node, hashes: &[(u64, Result<u128, &str>, bool)]) {
 }
 
 #[tokio::test]
-async fn a_node_is_added_or_takes_anothers_place() {
+async fn a_node_is_added_or_replaces_another() {
     let node = Node::new();
-    let change = node.post(NODES, four()).await.expect(202).json();
+    let change = node.post(NODES, node_four()).await.expect(202).json();
     let wanted = json!({"kind": "add", "node": 4, "step": "catching_up", "detail": "applied 3 of 9 entries"});
     assert_eq!(change, wanted, "fields without a value are omitted");
-    let mut body = four();
+    let mut body = node_four();
     body["replaces"] = json!(2);
     let change = node.post(NODES, body).await.expect(202).json();
     assert_eq!((&change["kind"], &change["replaces"]), (&json!("replace"), &json!(2)));
@@ -87,7 +87,7 @@ async fn a_node_is_removed() {
 }
 
 #[tokio::test]
-async fn leadership_is_handed_over_to_whom_the_caller_names_or_to_the_furthest() {
+async fn leadership_is_transferred_with_or_without_a_target() {
     let node = Node::new();
     let reply = node.post(TRANSFER, json!({"to": 2})).await.expect(200);
     assert_eq!(reply.json(), json!({"leader": 2}));
@@ -189,10 +189,10 @@ async fn changes_are_shown_to_everybody() {
 }
 
 #[tokio::test]
-async fn bodies_that_are_not_what_they_should_be() {
+async fn invalid_bodies_are_refused() {
     let node = Node::new();
     let with = |field: &str, value: Value| {
-        let mut body = four();
+        let mut body = node_four();
         body[field] = value;
         body
     };
@@ -248,7 +248,7 @@ async fn bodies_that_are_not_what_they_should_be() {
 }
 
 #[tokio::test]
-async fn only_root_may() {
+async fn ordinary_and_unknown_users_cannot_administer_the_cluster() {
     let node = Node::furnished().await;
     let user = |name| [("x-quorate-user", name)];
     for (method, path, body) in ROUTES {
@@ -309,14 +309,14 @@ async fn the_order_of_the_checks() {
     }
     // The permission check (403) and the cluster's own refusals follow all the checks above.
     fail_next(&node, AdminError::Conflict("busy".to_owned()));
-    node.send("POST", NODES, &[("x-quorate-user", "ann")], four().to_string())
+    node.send("POST", NODES, &[("x-quorate-user", "ann")], node_four().to_string())
         .await
         .problem(403, "forbidden");
-    node.post(NODES, four()).await.problem(409, "conflict");
+    node.post(NODES, node_four()).await.problem(409, "conflict");
 }
 
 #[tokio::test]
-async fn headers_of_the_logs_commands() {
+async fn condition_headers_are_refused_and_idempotency_keys_ignored() {
     let node = Node::new();
     for (method, path, body) in ROUTES {
         for (name, value) in [
@@ -381,13 +381,13 @@ async fn refusals_of_the_cluster() {
             assert_eq!(reply.problem(status, code)["outcome"], "not_applied");
         }
         fail_next(&node, replica(ReplicaError::CommitUnknown("why".to_owned())));
-        unknown(method, node.send(method, path, &[], body).await);
+        assert_unknown_outcome(method, node.send(method, path, &[], body).await);
     }
 }
 
 /// Asserts the error for an unknown outcome: a change may or may not have been applied, and a read can be retried.
 #[track_caller]
-fn unknown(method: &str, reply: Reply) {
+fn assert_unknown_outcome(method: &str, reply: Reply) {
     if method == "GET" {
         assert_eq!(reply.problem(503, "not_ready")["outcome"], "not_applied");
     } else {
@@ -396,7 +396,7 @@ fn unknown(method: &str, reply: Reply) {
 }
 
 #[tokio::test]
-async fn time_outs_reach_the_cluster_and_hold_without_it() {
+async fn time_outs_are_passed_to_the_cluster_and_also_enforced_by_the_api() {
     let node = Node::new();
     answer_verify(&node, &[(1, Ok(1), false)]);
     let begun = Instant::now();
@@ -414,7 +414,7 @@ async fn time_outs_reach_the_cluster_and_hold_without_it() {
     }
     node.replica.hold(true);
     for (method, path, body) in ROUTES {
-        unknown(
+        assert_unknown_outcome(
             method,
             node.send(method, path, &[("request-timeout-ms", "1")], body).await,
         );

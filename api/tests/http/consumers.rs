@@ -45,7 +45,7 @@ fn proposed(node: &Node, is_it: fn(&Command) -> bool) -> usize {
 }
 
 #[tokio::test]
-async fn one_member_at_a_time_has_a_room_and_what_is_not_acknowledged_comes_again() {
+async fn a_room_has_one_member_at_a_time_and_unacknowledged_changes_are_redelivered() {
     let node = start().await;
     node.say("hall", &["h1", "h2"]).await;
     node.say("den", &["d1"]).await;
@@ -67,7 +67,7 @@ async fn one_member_at_a_time_has_a_room_and_what_is_not_acknowledged_comes_agai
 }
 
 #[tokio::test]
-async fn deliveries_without_room_in_an_answer_count_as_no_attempt() {
+async fn deliveries_that_exceed_the_response_budget_do_not_count_as_an_attempt() {
     let node = Node::furnished_with(limits(|limits| limits.answers_bytes_max = 100 << 10)).await;
     put(&node, GROUP, json!({"events": ["message"]})).await;
     let long = "x".repeat(60 << 10);
@@ -91,7 +91,7 @@ async fn a_key_gets_the_same_deliveries_again_but_only_for_its_caller() {
 }
 
 #[tokio::test]
-async fn of_members_that_wait_one_proposes_a_take() {
+async fn only_one_waiting_member_proposes_to_take_a_delivery() {
     let node = start().await;
     let members = join_all((0..5).map(|_| next(&node, json!({"wait_ms": 60_000}))));
     let (got, ()) = tokio::join!(in_time(members), async {
@@ -154,7 +154,7 @@ async fn a_lost_lock_stops_a_member_even_when_there_is_nothing_to_take() {
 }
 
 #[tokio::test]
-async fn what_fails_too_often_is_a_dead_letter_until_it_is_requeued() {
+async fn a_change_that_fails_too_often_is_a_dead_letter_until_it_is_requeued() {
     let node = start().await;
     node.say("hall", &["bad", "worse"]).await;
     for _ in 0..4 {
@@ -180,7 +180,7 @@ async fn what_fails_too_often_is_a_dead_letter_until_it_is_requeued() {
 }
 
 #[tokio::test]
-async fn what_does_not_fit_into_an_answer_comes_with_the_next_as_a_first_attempt() {
+async fn deliveries_that_do_not_fit_a_response_follow_as_a_first_attempt() {
     let node = start().await;
     node.say("hall", &["x".repeat(64 << 10).as_str(); 70]).await;
     let first = next(&node, json!({})).await;
@@ -192,7 +192,7 @@ async fn what_does_not_fit_into_an_answer_comes_with_the_next_as_a_first_attempt
 }
 
 #[tokio::test]
-async fn a_group_that_fell_behind_is_told_once() {
+async fn lost_changes_are_reported_to_a_group_once() {
     let node = start().await;
     node.say("hall", &["forgotten"]).await;
     let sent = node
@@ -202,12 +202,12 @@ async fn a_group_that_fell_behind_is_told_once() {
     let through = Revision(sent["rev"].as_u64().unwrap());
     node.say("hall", &["kept"]).await;
     node.replica.apply_at_once([TrimJournal { through }.into()]);
-    let told = post(&node, "next", json!({})).await.json();
-    assert_eq!(told["lost"]["to"], format!("1.1.{through}"));
+    let reported = post(&node, "next", json!({})).await.json();
+    assert_eq!(reported["lost"]["to"], format!("1.1.{through}"));
     let then = post(&node, "next", json!({})).await.json();
     assert_eq!(then.get("lost"), None);
     assert_eq!(
-        [texts(&told["deliveries"]), texts(&then["deliveries"])].concat(),
+        [texts(&reported["deliveries"]), texts(&then["deliveries"])].concat(),
         ["kept"]
     );
 }

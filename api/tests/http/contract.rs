@@ -48,7 +48,7 @@ async fn contract() -> &'static Contract {
     compiler.enable_format_assertions();
     compiler.add_resource(URL, document.clone()).unwrap();
     let mut schemas = Schemas::new();
-    let indexes = json_answers(&document).into_iter().map(|pointer| {
+    let indexes = schema_pointers(&document).into_iter().map(|pointer| {
         let index = compiler.compile(&format!("{URL}#{pointer}"), &mut schemas);
         (pointer, index.unwrap())
     });
@@ -61,25 +61,25 @@ async fn contract() -> &'static Contract {
 }
 
 /// Returns the JSON pointers to the schemas of JSON responses, WebSocket frames and stream events.
-fn json_answers(document: &Value) -> Vec<String> {
-    let mut places: Vec<(String, &Value)> = Vec::new();
+fn schema_pointers(document: &Value) -> Vec<String> {
+    let mut responses: Vec<(String, &Value)> = Vec::new();
     for (name, response) in document["components"]["responses"].as_object().unwrap() {
-        places.push((format!("/components/responses/{}", escape(name)), response));
+        responses.push((format!("/components/responses/{}", escape(name)), response));
     }
     for (path, item) in document["paths"].as_object().unwrap() {
         for (method, operation) in item.as_object().unwrap() {
             for (status, response) in operation["responses"].as_object().unwrap() {
-                places.push((format!("/paths/{}/{method}/responses/{status}", escape(path)), response));
+                responses.push((format!("/paths/{}/{method}/responses/{status}", escape(path)), response));
             }
         }
     }
-    let media_types = places.iter().flat_map(|(place, response)| {
+    let media_types = responses.iter().flat_map(|(pointer, response)| {
         let content = response["content"].as_object().into_iter().flatten();
-        content.map(move |(media_type, _)| (place, media_type))
+        content.map(move |(media_type, _)| (pointer, media_type))
     });
     media_types
         .filter(|(_, media_type)| media_type.ends_with("json"))
-        .map(|(place, media_type)| format!("{place}/content/{}/schema", escape(media_type)))
+        .map(|(pointer, media_type)| format!("{pointer}/content/{}/schema", escape(media_type)))
         .chain([frames("client"), frames("server")])
         .chain(EVENTS.into_iter().flat_map(|events| {
             let names = document["components"]["schemas"][events]["properties"]
@@ -194,12 +194,12 @@ fn data_of(events: &str, event: &str) -> String {
 
 /// Panics if the document does not allow this event. `events` is one of [`EVENTS`].
 pub(crate) async fn check_event(events: &str, event: &str, data: &Value) {
-    let (contract, place) = (contract().await, data_of(events, event));
+    let (contract, pointer) = (contract().await, data_of(events, event));
     assert!(
-        contract.indexes.contains_key(&place),
+        contract.indexes.contains_key(&pointer),
         "the event {event} is not documented"
     );
-    contract.validate(&place, data, event);
+    contract.validate(&pointer, data, event);
 }
 
 /// Returns whether the document allows a client to send this WebSocket frame.

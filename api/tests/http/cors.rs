@@ -31,7 +31,7 @@ async fn asked(node: &Node, method: &str, headers: &[(&str, &str)]) -> (StatusCo
 }
 
 #[tokio::test]
-async fn a_page_of_an_allowed_origin_may_ask_and_read() {
+async fn an_allowed_origin_may_send_requests_and_read_responses() {
     let node = node(true);
     let preflight = [
         ("origin", APP),
@@ -70,7 +70,7 @@ async fn a_page_of_an_allowed_origin_may_ask_and_read() {
 }
 
 #[tokio::test]
-async fn a_page_of_one_node_may_ask_another() {
+async fn the_origins_of_the_clusters_nodes_are_allowed() {
     let node = node(true);
     for origin in ["http://127.0.0.1:7102", "http://localhost:7101"] {
         let (_, headers) = asked(&node, "GET", &[("origin", origin)]).await;
@@ -79,7 +79,7 @@ async fn a_page_of_one_node_may_ask_another() {
 }
 
 #[tokio::test]
-async fn no_other_page_may() {
+async fn other_origins_are_not_allowed() {
     for (enforced, origin) in [
         (true, "http://localhost:7109"),
         (true, "http://localhost.evil.example:7101"),

@@ -24,7 +24,7 @@ async fn edit(node: &Node, headers: &[(&str, &str)], text: &str) -> Reply {
 }
 
 #[tokio::test]
-async fn an_edit_answers_the_message_and_keeps_what_it_said() {
+async fn an_edit_returns_the_message_and_keeps_the_earlier_text() {
     let node = furnished().await;
     let before = node.get(ONE).await.expect(200);
     let merge = ("content-type", "application/merge-patch+json");
@@ -75,7 +75,7 @@ async fn an_edit_answers_the_message_and_keeps_what_it_said() {
 }
 
 #[tokio::test]
-async fn who_may_and_when() {
+async fn edits_and_redactions_check_permissions_and_conditions() {
     let node = furnished().await;
     let tag = node.get(ONE).await.header("etag").to_owned();
     edit(&node, &[BOB], "x").await.problem(403, "forbidden");
@@ -111,7 +111,7 @@ async fn who_may_and_when() {
 }
 
 #[tokio::test]
-async fn what_is_no_edit() {
+async fn invalid_edits_are_refused() {
     let node = furnished().await;
     for body in [
         "",
@@ -154,7 +154,7 @@ async fn what_is_no_edit() {
 }
 
 #[tokio::test]
-async fn a_redaction_leaves_the_seq_and_takes_the_content() {
+async fn a_redaction_keeps_the_seq_and_removes_the_content() {
     let node = furnished().await;
     edit(&node, &[ANN], "secret").await.expect(200);
     let redacted = node.ask("DELETE", ONE, &[ANN]).await.expect(204);
@@ -177,7 +177,7 @@ async fn a_redaction_leaves_the_seq_and_takes_the_content() {
 }
 
 #[tokio::test]
-async fn repeated_under_a_key_it_is_answered_alike() {
+async fn a_retry_with_the_same_key_gets_the_same_response() {
     let node = furnished().await;
     let (key, other) = (("idempotency-key", "k1"), ("idempotency-key", "k2"));
     let first = edit(&node, &[ANN, key], "once").await.expect(200);

@@ -9,7 +9,7 @@ use crate::stream::{Stream, limits, until};
 const BILLING: &str = "/v1/elections/billing";
 const STREAM: &str = "/v1/elections/billing/stream";
 
-async fn stand(node: &Node, id: &str, ttl_ms: u64) -> Value {
+async fn campaign(node: &Node, id: &str, ttl_ms: u64) -> Value {
     let body = json!({"ttl_ms": ttl_ms, "data": {"host": id}});
     let path = format!("{BILLING}/candidates/{id}");
     node.send("PUT", &path, &[], body.to_string()).await.expect(200).json()
@@ -18,7 +18,7 @@ async fn stand(node: &Node, id: &str, ttl_ms: u64) -> Value {
 #[tokio::test]
 async fn the_next_candidate_leads_with_a_larger_token_and_the_old_one_is_fenced() {
     let node = Node::new();
-    let first = stand(&node, "a", 1000).await;
+    let first = campaign(&node, "a", 1000).await;
     let token = first["leader"]["token"].as_u64().unwrap();
     assert_eq!(
         first,
@@ -26,7 +26,7 @@ async fn the_next_candidate_leads_with_a_larger_token_and_the_old_one_is_fenced(
                "candidates": [{"id": "a", "expires_in_ms": 1000, "data": {"host": "a"}}]})
     );
     node.replica.advance(400);
-    let both = stand(&node, "b", 5000).await;
+    let both = campaign(&node, "b", 5000).await;
     assert_eq!(
         (&both["leader"], &both["candidates"][0]["expires_in_ms"]),
         (&first["leader"], &json!(600))
@@ -56,15 +56,15 @@ async fn the_next_candidate_leads_with_a_larger_token_and_the_old_one_is_fenced(
 }
 
 #[tokio::test]
-async fn the_stream_begins_before_the_first_candidate_and_tells_no_heartbeat() {
+async fn the_stream_begins_before_the_first_candidate_and_omits_heartbeats() {
     let node = Node::new();
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     assert_eq!(stream.expect("election").await.data["candidates"], json!([]));
-    let first = stand(&node, "a", 1000).await;
+    let first = campaign(&node, "a", 1000).await;
     assert_eq!(stream.expect("election").await.data, first);
-    stand(&node, "a", 1000).await;
+    campaign(&node, "a", 1000).await;
     tokio::task::yield_now().await;
-    stand(&node, "b", 5000).await;
+    campaign(&node, "b", 5000).await;
     assert_eq!(stream.expect("election").await.data, node.get(BILLING).await.json());
     node.replica.advance(1000);
     assert_eq!(stream.expect("election").await.data["leader"]["id"], "b");
@@ -87,7 +87,7 @@ async fn a_keep_alive_comes_only_once_the_node_has_read_the_state_again() {
 }
 
 #[tokio::test]
-async fn a_stream_is_counted_until_its_reader_its_session_or_its_node_goes() {
+async fn a_stream_holds_its_permit_until_disconnect_sign_out_or_shutdown() {
     let node = Node::furnished_with(limits(|limits| limits.streams_max = 1)).await;
     let stream = Stream::open(&node, STREAM, &[]).await;
     node.get(STREAM).await.problem(429, "overloaded");

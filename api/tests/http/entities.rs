@@ -99,7 +99,7 @@ async fn users_are_found_by_name_and_by_id() {
 }
 
 #[tokio::test]
-async fn passwords_travel_as_hashes_only() {
+async fn commands_carry_only_password_hashes() {
     let node = Node::new();
     let created = node
         .post("/v1/users", json!({"user": "ann", "password": "correct horse"}))
@@ -180,7 +180,7 @@ async fn a_room_and_its_members() {
 }
 
 #[tokio::test]
-async fn the_node_itself() {
+async fn health_and_status_routes() {
     let node = Node::furnished().await;
     assert_eq!(node.get("/livez").await.expect(200).body, b"alive\n");
     assert_eq!(node.get("/readyz").await.expect(200).body, b"ready\n");

@@ -10,7 +10,7 @@ const MESSAGES: &str = "/v1/rooms/hall/messages";
 const BATCH: &str = "/v1/rooms/hall/messages/batch";
 
 #[tokio::test]
-async fn no_path_and_no_method() {
+async fn unknown_paths_and_methods() {
     let node = Node::furnished().await;
     for path in [
         "/page",
@@ -85,7 +85,7 @@ async fn media_types() {
 }
 
 #[tokio::test]
-async fn bodies_that_are_not_what_they_should_be() {
+async fn invalid_bodies_are_refused() {
     let node = Node::furnished().await;
     let bad: &[&[u8]] = &[
         b"",
@@ -243,7 +243,7 @@ async fn queries() {
 }
 
 #[tokio::test]
-async fn what_does_not_exist() {
+async fn missing_entities_and_malformed_names() {
     let node = Node::furnished().await;
     node.say("hall", &["one"]).await;
     for path in [

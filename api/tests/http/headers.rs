@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::caller::Node;
 
 #[tokio::test]
-async fn every_answer_says_who_and_when() {
+async fn every_response_has_node_leader_term_and_request_id() {
     let node = Node::furnished().await;
     let text = r#"{"text":"a"}"#;
     let replies = [

@@ -23,7 +23,7 @@ const HOOK: &str = "/v1/hooks/crm";
 const HANG: u16 = 0;
 
 #[derive(Clone)]
-struct Got {
+struct Received {
     path: String,
     headers: HeaderMap,
     body: Bytes,
@@ -32,19 +32,19 @@ struct Got {
 
 struct Receiver {
     port: u16,
-    got: Arc<Mutex<Vec<Got>>>,
+    got: Arc<Mutex<Vec<Received>>>,
 }
 
 impl Receiver {
     /// Starts a receiver. `status` picks each response's status from the request and the number of earlier requests. A
     /// 429 asks for a pause of ten minutes.
-    async fn start(status: fn(&Got, usize) -> u16) -> Self {
+    async fn start(status: fn(&Received, usize) -> u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (port, got) = (listener.local_addr().unwrap().port(), Arc::default());
         let receiver = Self { port, got };
         let all = Arc::clone(&receiver.got);
         let answer = move |uri: Uri, headers: HeaderMap, body: Bytes| {
-            let got = Got {
+            let got = Received {
                 path: uri.path().to_owned(),
                 event: serde_json::from_slice(&body).unwrap(),
                 headers,
@@ -69,7 +69,7 @@ impl Receiver {
         json!({"url": format!("http://127.0.0.1:{}{path}", self.port), "events": ["message"]})
     }
 
-    fn all(&self) -> Vec<Got> {
+    fn all(&self) -> Vec<Received> {
         self.got.lock().unwrap().clone()
     }
 
@@ -94,7 +94,7 @@ async fn node() -> Node {
     node
 }
 
-async fn start(status: fn(&Got, usize) -> u16) -> (Node, Receiver) {
+async fn start(status: fn(&Received, usize) -> u16) -> (Node, Receiver) {
     let (node, receiver) = (node().await, Receiver::start(status).await);
     put(&node, HOOK, receiver.settings("/")).await;
     (node, receiver)
@@ -162,7 +162,7 @@ async fn a_receiver_that_fails_half_the_time_gets_everything_in_order() {
     node.say("hall", &texts).await;
     node.say("den", &texts).await;
     until_acked(&node, HOOK, 8).await;
-    let accepted: Vec<Got> = receiver.all().into_iter().skip(1).step_by(2).collect();
+    let accepted: Vec<Received> = receiver.all().into_iter().skip(1).step_by(2).collect();
     for room in ["hall", "den"] {
         let of_room = accepted.iter().filter(|got| got.event.room.as_deref() == Some(room));
         let accepted: Vec<Value> = of_room.map(|got| got.event.data["text"].clone()).collect();
@@ -192,7 +192,7 @@ async fn a_room_that_hangs_holds_up_only_itself_and_the_next_leader_repeats_it()
 }
 
 #[tokio::test]
-async fn a_hook_has_32_requests_in_flight_and_leaves_room_for_others() {
+async fn a_hook_has_at_most_32_requests_in_flight_and_does_not_block_others() {
     let (node, slow) = start(|_, _| HANG).await;
     let fast = Receiver::start(|_, _| 200).await;
     put(&node, "/v1/hooks/fast", fast.settings("/")).await;
@@ -247,7 +247,7 @@ async fn a_410_pauses_the_hook_until_it_is_put_again() {
 }
 
 #[tokio::test]
-async fn a_hook_goes_on_after_commands_without_an_answer() {
+async fn a_hook_continues_after_failed_commands() {
     let (node, receiver) = start(|_, _| 200).await;
     node.say("hall", &["one"]).await;
     // The first fault hits the `TakeDeliveries` command, which the hook's task has not proposed yet.
@@ -261,7 +261,7 @@ async fn a_hook_goes_on_after_commands_without_an_answer() {
 }
 
 #[tokio::test]
-async fn an_address_that_is_not_allowed_is_reached_neither_by_number_nor_by_name() {
+async fn a_forbidden_address_is_not_reached_by_ip_or_by_host_name() {
     let (node, receiver) = (Node::furnished().await, Receiver::start(|_, _| 200).await);
     node.replica.notifies.store(true, Ordering::Relaxed);
     let refused = node.send("PUT", HOOK, &[], receiver.settings("/").to_string()).await;
@@ -286,7 +286,7 @@ async fn an_address_that_is_not_allowed_is_reached_neither_by_number_nor_by_name
 }
 
 #[tokio::test]
-async fn an_owner_has_hooks_only_for_the_own_room() {
+async fn an_owner_has_hooks_only_for_their_own_room() {
     let (node, receiver) = start(|_, _| 200).await;
     node.ask("DELETE", HOOK, &[]).await.expect(204);
     let room = r#"{"room":"own","kind":"group","members":["bob"]}"#;
@@ -327,7 +327,7 @@ async fn without_hooks_or_changes_the_store_is_left_alone() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn unwanted_writes_cost_hooks_nothing_and_are_passed_before_the_journal_forgets_them() {
+async fn unwanted_writes_cost_hooks_nothing_and_are_skipped_before_the_journal_is_trimmed() {
     let (node, receiver) = (node().await, Receiver::start(|_, _| 200).await);
     for (hook, field, value) in [
         ("/v1/hooks/den", "room", json!("den")),

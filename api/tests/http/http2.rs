@@ -62,7 +62,7 @@ struct Peer {
 }
 
 /// A received frame.
-struct Came {
+struct Frame {
     kind: u8,
     stream: u32,
     payload: Vec<u8>,
@@ -84,7 +84,7 @@ impl Peer {
         self.write.write_all(bytes).await.is_ok()
     }
 
-    async fn read(&mut self) -> Option<Came> {
+    async fn read(&mut self) -> Option<Frame> {
         let read = &mut self.read;
         in_time(async {
             let mut head = [0; 9];
@@ -92,7 +92,7 @@ impl Peer {
             let mut payload = vec![0; u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize];
             read.read_exact(&mut payload).await.ok()?;
             let stream = u32::from_be_bytes([head[5], head[6], head[7], head[8]]);
-            Some(Came {
+            Some(Frame {
                 kind: head[3],
                 stream,
                 payload,
@@ -102,11 +102,11 @@ impl Peer {
     }
 
     /// Reads until a frame of this kind arrives.
-    async fn until(&mut self, kind: u8) -> Came {
+    async fn until(&mut self, kind: u8) -> Frame {
         loop {
-            let came = self.read().await.expect("the connection is still open");
-            if came.kind == kind {
-                return came;
+            let received = self.read().await.expect("the connection is still open");
+            if received.kind == kind {
+                return received;
             }
         }
     }
@@ -114,9 +114,9 @@ impl Peer {
     /// Reads until the node closes the connection. Returns the code of its last GOAWAY, if it sent one.
     async fn until_closed(&mut self) -> Option<u32> {
         let mut code = None;
-        while let Some(came) = self.read().await {
-            if came.kind == GO_AWAY {
-                code = Some(u32::from_be_bytes(came.payload[4..8].try_into().unwrap()));
+        while let Some(received) = self.read().await {
+            if received.kind == GO_AWAY {
+                code = Some(u32::from_be_bytes(received.payload[4..8].try_into().unwrap()));
             }
         }
         code
@@ -145,7 +145,7 @@ async fn flood(node: &Served, bytes: &[u8]) -> Option<u32> {
 }
 
 #[tokio::test]
-async fn a_connection_that_asks_nothing_is_cut_like_a_silent_one() {
+async fn a_connection_without_a_complete_request_times_out() {
     let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
     let mut peer = Peer::of(&node).await;
     peer.until_closed().await;
@@ -164,7 +164,7 @@ async fn a_connection_that_asks_nothing_is_cut_like_a_silent_one() {
 }
 
 #[tokio::test]
-async fn a_connection_is_kept_between_requests_and_in_the_end_cut_whatever_it_pings() {
+async fn a_connection_is_reused_and_times_out_when_idle_despite_pings() {
     let node = Served::start(|limits| limits.keep_alive_timeout = SHORT).await;
     node.room().await;
     let mut peer = Peer::of(&node).await;
@@ -207,7 +207,7 @@ async fn floods_of_frames_end_their_connection() {
 }
 
 #[tokio::test]
-async fn requests_taken_back_at_once_end_their_connection() {
+async fn rapid_resets_close_the_connection() {
     let node = Served::start(|_| ()).await;
     node.room().await;
     let begun_and_reset = |stream: u32| [get(stream), frame(RST_STREAM, 0, stream, &8_u32.to_be_bytes())].concat();
@@ -244,7 +244,7 @@ async fn more_requests_at_once_than_a_connection_may_have() {
 }
 
 #[tokio::test]
-async fn a_body_that_does_not_come_or_drips_is_a_408_and_the_connection_lives() {
+async fn a_slow_body_is_a_408_and_the_connection_stays_open() {
     let node = Served::start(|limits| (limits.body_read_timeout, limits.body_window) = (10 * SHORT, SHORT)).await;
     node.room().await;
     let mut peer = Peer::of(&node).await;

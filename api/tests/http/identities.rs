@@ -63,7 +63,7 @@ fn bearer(session: &Value) -> String {
 }
 
 #[tokio::test]
-async fn a_token_of_the_app_signs_its_user_in_and_makes_him_once() {
+async fn a_token_signs_its_user_in_and_creates_the_user_once() {
     let node = node(issuer());
     node.post("/v1/users", json!({"user": "ada"})).await.expect(201);
     let mut of_ada = claims("17");
@@ -120,7 +120,7 @@ async fn a_new_token_lets_the_session_last_longer() {
 }
 
 #[tokio::test]
-async fn only_good_tokens_for_us_count() {
+async fn invalid_and_foreign_tokens_are_refused() {
     let node = node(Issuer {
         create_users: false,
         ..issuer()
@@ -180,7 +180,7 @@ async fn only_good_tokens_for_us_count() {
 
 /// An existing user links an identity by proving both: the account as the caller, and the identity with its token.
 #[tokio::test]
-async fn a_user_links_himself_and_a_name_links_nobody() {
+async fn a_user_links_and_unlinks_their_own_identity() {
     let node = node(issuer());
     node.post("/v1/users", json!({"user": "ada"})).await.expect(201);
     let own = [("x-quorate-user", "ada")];

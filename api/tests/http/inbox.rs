@@ -38,9 +38,9 @@ fn rooms(overview: &Value) -> Vec<&str> {
 }
 
 /// Returns each event as the text `event room seq`.
-fn told(sync: &Value) -> Vec<String> {
+fn event_lines(sync: &Value) -> Vec<String> {
     let events = sync["events"].as_array().unwrap().iter();
-    let told = events.map(|event| {
+    let lines = events.map(|event| {
         let data = &event["data"];
         let word = |name: &str| match &data[name] {
             Value::String(text) => format!(" {text}"),
@@ -49,7 +49,7 @@ fn told(sync: &Value) -> Vec<String> {
         };
         format!("{}{}{}", event["event"].as_str().unwrap(), word("room"), word("seq"))
     });
-    told.collect()
+    lines.collect()
 }
 
 #[tokio::test]
@@ -72,7 +72,7 @@ async fn an_overview_has_the_newest_first() {
     let cursor = first["next_cursor"].as_str().unwrap();
     let second = overview(&node, ANN, &format!("?limit=1&cursor={cursor}")).await;
     assert_eq!((rooms(&second), &second["position"]), (vec![], &first["position"]));
-    assert_eq!(told(&sync(&node, ANN, &first["position"], "").await), ["message den 2"]);
+    assert_eq!(event_lines(&sync(&node, ANN, &first["position"], "").await), ["message den 2"]);
 
     let one = overview(&node, ANN, "?room=den").await;
     assert_eq!(one["rooms"][0]["last_message"]["text"], "four");
@@ -109,10 +109,10 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
     let all = sync(&node, ANN, &start, "").await;
     let mine: Vec<String> = expected
         .iter()
-        .filter(|told| **told != "message tea 1")
+        .filter(|line| **line != "message tea 1")
         .map(|t| (*t).to_owned())
         .collect();
-    assert_eq!(told(&all), mine, "after leaving a room, ann gets only its `left` event");
+    assert_eq!(event_lines(&all), mine, "after leaving a room, ann gets only its `left` event");
     assert_eq!(all["events"][2]["data"]["summary"]["last_message"]["text"], "four");
     assert_eq!(all["more"], false);
     for (n, event) in all["events"].as_array().unwrap().iter().enumerate() {
@@ -149,16 +149,16 @@ async fn a_feed_has_all_rooms_in_one_order_and_no_others() {
 async fn a_long_poll_waits_for_the_first_event() {
     let node = node().await;
     let start = ask(&node, BOB, "/v1/sync").await.expect(200).json();
-    assert_eq!(told(&start), Vec::<String>::new());
+    assert_eq!(event_lines(&start), Vec::<String>::new());
     let waiting = sync(&node, BOB, &start["position"], "&wait_ms=60000");
-    let (heard, ()) = tokio::join!(waiting, async {
+    let (received, ()) = tokio::join!(waiting, async {
         until(&node, r#"quorate_http_requests_in_flight{class="waits"} 1"#).await;
         node.say("den", &["not for bob"]).await;
         node.say("pub", &["for bob"]).await;
     });
-    assert_eq!(told(&heard), ["message pub 1"]);
-    let nothing = sync(&node, BOB, &heard["position"], "&wait_ms=1").await;
-    assert_eq!(told(&nothing), Vec::<String>::new());
+    assert_eq!(event_lines(&received), ["message pub 1"]);
+    let nothing = sync(&node, BOB, &received["position"], "&wait_ms=1").await;
+    assert_eq!(event_lines(&nothing), Vec::<String>::new());
 }
 
 /// The messages overflow the queue of a reader that does not read, and a bookmark is due every millisecond.
@@ -188,7 +188,7 @@ async fn a_slow_reader_misses_nothing() {
 }
 
 #[tokio::test]
-async fn whoever_was_away_for_long_is_told_what_concerns_him() {
+async fn a_reader_that_is_far_behind_gets_its_own_events() {
     let node = node().await;
     let start = overview(&node, ANN, "").await["position"].clone();
     let batch = json!({"messages": [{"text": "one"}, {"text": "two"}]});
@@ -206,22 +206,22 @@ async fn whoever_was_away_for_long_is_told_what_concerns_him() {
     node.replica.apply_at_once(vec![other; 6000]);
     node.say("tea", &["three"]).await;
 
-    let (mut position, mut heard) = (seen, Vec::new());
+    let (mut position, mut received) = (seen, Vec::new());
     loop {
         let page = sync(&node, ANN, &position, "").await;
-        heard.extend(told(&page));
+        received.extend(event_lines(&page));
         position = page["position"].clone();
         if page["more"] == false {
             break;
         }
     }
     // Profiles may have changed meanwhile, so a `user` event makes the client fetch them again.
-    assert_eq!(heard, ["message den 2", "user", "message tea 1"]);
+    assert_eq!(received, ["message den 2", "user", "message tea 1"]);
 }
 
 /// In open mode a caller is identified only by name. The stream must not continue for a new user with the same name.
 #[tokio::test]
-async fn whoever_is_deleted_hears_nothing_more() {
+async fn a_deleted_user_receives_no_more_messages() {
     let node = node().await;
     let mut stream = Stream::open(&node, "/v1/stream", &[BOB]).await;
     stream.expect("bookmark").await;
@@ -237,7 +237,7 @@ async fn whoever_is_deleted_hears_nothing_more() {
 }
 
 #[tokio::test]
-async fn a_feed_says_where_it_is_and_why_it_ends() {
+async fn a_feed_sends_bookmarks_checks_positions_and_ends_on_shutdown() {
     let node = Node::furnished_with(limits(|limits| {
         limits.bookmark_interval = std::time::Duration::from_millis(10);
     }))

@@ -27,7 +27,7 @@ async fn messages(node: &Node) -> Value {
 }
 
 #[tokio::test]
-async fn the_url_begins_as_the_callers_request_did() {
+async fn the_url_has_the_origin_of_the_callers_request() {
     let node = Node::furnished().await;
     for (said, origin) in [
         ("", "http://inner"),
@@ -57,7 +57,7 @@ async fn the_url_begins_as_the_callers_request_did() {
 }
 
 #[tokio::test]
-async fn the_url_is_enough_to_post_as_tools_post_to_slack() {
+async fn the_url_alone_authorizes_posts_in_slacks_format() {
     let open = Node::furnished().await;
     let path = create(&open, "builds").await;
     let mut config = ApiConfig::default();

@@ -10,12 +10,12 @@ use tempfile::TempDir;
 
 pub(crate) struct Indexed {
     running: Running,
-    followed: Followed,
+    source: TestSource,
     folder: TempDir,
 }
 
 #[derive(Clone)]
-struct Followed {
+struct TestSource {
     state: Arc<Mutex<Memory>>,
     steps: Arc<AtomicU64>,
     reads: Arc<AtomicU64>,
@@ -27,16 +27,16 @@ impl Indexed {
         let folder = tempfile::tempdir().unwrap();
         let mut options = Options::new(folder.path().join("search"), "store".to_owned());
         change(&mut options);
-        let followed = Followed {
+        let source = TestSource {
             state,
             steps: Arc::new(steps.into()),
             panics: Arc::default(),
             reads: Arc::default(),
         };
-        let running = Running::start(options, followed.clone()).unwrap();
+        let running = Running::start(options, source.clone()).unwrap();
         Self {
             running,
-            followed,
+            source,
             folder,
         }
     }
@@ -51,22 +51,22 @@ impl Indexed {
 
     /// Simulates disk space for only this many more indexing steps or merges.
     pub(crate) fn allow(&self, steps: u64) {
-        self.followed.steps.store(steps, Ordering::Relaxed);
+        self.source.steps.store(steps, Ordering::Relaxed);
     }
 
     pub(crate) fn reads(&self) -> u64 {
-        self.followed.reads.load(Ordering::Relaxed)
+        self.source.reads.load(Ordering::Relaxed)
     }
 
     pub(crate) fn panic_once(&self) {
-        self.followed.panics.store(true, Ordering::Relaxed);
+        self.source.panics.store(true, Ordering::Relaxed);
     }
 }
 
-impl Source for Followed {
-    fn read(&self, look: &mut dyn FnMut(&dyn View)) {
+impl Source for TestSource {
+    fn read(&self, visit: &mut dyn FnMut(&dyn View)) {
         assert!(!self.panics.swap(false, Ordering::Relaxed), "on purpose");
-        look(&*self.state.lock().unwrap());
+        visit(&*self.state.lock().unwrap());
         self.reads.fetch_add(1, Ordering::Relaxed);
     }
 

@@ -22,7 +22,7 @@ fn long_message() -> String {
 }
 
 #[tokio::test]
-async fn a_huge_body_is_parsed_only_for_somebody_or_where_nobody_may_come() {
+async fn a_huge_body_is_parsed_only_after_authentication_or_on_public_routes() {
     let accounts = Accounts {
         enforced: true,
         sign_up_open: true,
@@ -77,7 +77,7 @@ async fn until(holds: impl Fn() -> bool) {
 }
 
 #[tokio::test]
-async fn one_caller_gets_a_quarter_of_the_budget_of_answers() {
+async fn one_caller_gets_a_quarter_of_the_budget_of_responses() {
     let node = node(|limits| limits.answers_bytes_max = 400 << 10).await;
     node.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
     let unread = request("GET", MESSAGES, &ANN, Body::empty());
@@ -96,7 +96,7 @@ async fn one_caller_gets_a_quarter_of_the_budget_of_answers() {
 }
 
 #[tokio::test]
-async fn an_unread_page_above_the_callers_share_leaves_room_for_others() {
+async fn an_unread_page_above_the_callers_share_leaves_budget_for_others() {
     let node = node(|limits| limits.answers_bytes_max = 1 << 20).await;
     for _ in 0..15 {
         node.send("POST", MESSAGES, &ANN, long_message()).await.expect(201);
@@ -134,7 +134,7 @@ async fn a_page_that_does_not_fit_is_given_up_while_it_is_read() {
 }
 
 #[tokio::test]
-async fn what_only_shrinks_to_its_limit_in_canonical_form_is_accepted() {
+async fn json_that_fits_its_limit_only_in_canonical_form_is_accepted() {
     let node = node(|_| ()).await;
     let long = "x".repeat(100_000);
     let attributes = format!(r#"{{"z":"{long}",{}"a":1E2,"z":"\u00e9"}}"#, " ".repeat(100_000));

@@ -60,7 +60,7 @@ async fn until_metric(node: &Node, line: &str) {
 }
 
 #[tokio::test]
-async fn a_user_who_asks_too_often_is_told_when_to_come_back() {
+async fn a_rate_limited_user_gets_retry_after() {
     let node = node(|limits| (limits.user_requests_per_s, limits.user_requests_burst) = (1, 3)).await;
     for left in [2, 1, 0] {
         let reply = get_as(&node, "ann").await.expect(200);
@@ -90,7 +90,7 @@ async fn a_user_who_asks_too_often_is_told_when_to_come_back() {
 }
 
 #[tokio::test]
-async fn a_rate_refusal_comes_before_all_that_costs_work() {
+async fn the_rate_limit_is_checked_before_any_expensive_work() {
     let node = node(|limits| limits.user_requests_per_s = 1).await;
     get_as(&node, "ann").await.expect(200);
     let (_pieces, endless) = body_by_hand();
@@ -108,7 +108,7 @@ async fn a_rate_refusal_comes_before_all_that_costs_work() {
 }
 
 #[tokio::test]
-async fn without_a_limit_nothing_is_said_of_one() {
+async fn without_a_rate_limit_there_are_no_rate_limit_headers() {
     let node = node(|_| ()).await;
     let reply = get_as(&node, "ann").await.expect(200);
     assert_eq!((reply.header("ratelimit"), reply.header("ratelimit-policy")), ("", ""));
@@ -116,7 +116,7 @@ async fn without_a_limit_nothing_is_said_of_one() {
 
 /// Fills one request class by holding the request `held` in the replica. Asserts that meanwhile the `refused` requests
 /// get 429 and the `served` requests reach the replica.
-async fn full(node: &Node, held: (&str, &str, &str), refused: &[(&str, &str)], served: &[(&str, &str)]) {
+async fn fill_class(node: &Node, held: (&str, &str, &str), refused: &[(&str, &str)], served: &[(&str, &str)]) {
     let text = |method: &str| if method == "GET" { "" } else { r#"{"text":"a"}"# };
     let arrived = || {
         let replica = &node.replica;
@@ -163,14 +163,14 @@ async fn full(node: &Node, held: (&str, &str, &str), refused: &[(&str, &str)], s
 }
 
 #[tokio::test]
-async fn reads_without_a_place_leave_writes_and_the_administrator_alone() {
+async fn the_read_limit_does_not_affect_writes_or_administration() {
     let node = node(|limits| limits.reads_max = 1).await;
     let refused = [
         ("GET", MESSAGES),
         ("GET", "/v1/users"),
         ("GET", "/v1/rooms/hall/stream"),
     ];
-    full(
+    fill_class(
         &node,
         ("GET", MESSAGES, ""),
         &refused[..2],
@@ -182,19 +182,19 @@ async fn reads_without_a_place_leave_writes_and_the_administrator_alone() {
 }
 
 #[tokio::test]
-async fn writes_without_a_place_leave_reads_and_the_administrator_alone() {
+async fn the_write_limit_does_not_affect_reads_or_administration() {
     let node = node(|limits| limits.writes_max = 1).await;
     let text = r#"{"text":"a"}"#;
     let served = [("GET", MESSAGES), ("GET", "/v1/cluster/verify")];
-    full(&node, ("POST", MESSAGES, text), &[("POST", MESSAGES)], &served).await;
+    fill_class(&node, ("POST", MESSAGES, text), &[("POST", MESSAGES)], &served).await;
     assert!(metric(&node, r#"quorate_http_refused_total{bound="writes"} 1"#).await);
 }
 
 #[tokio::test]
-async fn the_administrator_without_a_place_leaves_all_others_alone() {
+async fn the_administration_limit_does_not_affect_reads_or_writes() {
     let node = node(|limits| limits.admin_max = 1).await;
     let served = [("GET", MESSAGES), ("POST", MESSAGES)];
-    full(
+    fill_class(
         &node,
         ("POST", "/v1/cluster/snapshot", "{}"),
         &[("GET", "/v1/cluster"), ("GET", "/v1/cluster/verify")],
@@ -205,7 +205,7 @@ async fn the_administrator_without_a_place_leaves_all_others_alone() {
 }
 
 #[tokio::test]
-async fn bodies_that_drip_keep_out_only_their_like() {
+async fn slow_bodies_block_only_other_slow_bodies() {
     let node = node(|limits| (limits.writes_max, limits.bodies_max) = (1, 1)).await;
     let (mut pieces, drips) = body_by_hand();
     let first = node.call(request("POST", MESSAGES, &JSON, drips));
@@ -228,7 +228,7 @@ async fn bodies_that_drip_keep_out_only_their_like() {
 }
 
 #[tokio::test]
-async fn a_body_that_drips_is_a_408_before_its_whole_time_is_over() {
+async fn a_slow_body_is_a_408_before_the_total_time_out() {
     let node = node(|limits| limits.body_window = Duration::from_millis(100)).await;
     let (mut pieces, drips) = body_by_hand();
     let sent = node.call(request("POST", MESSAGES, &JSON, drips));
@@ -282,7 +282,7 @@ async fn bodies_in_memory_have_a_bound_for_the_whole_node() {
 }
 
 #[tokio::test]
-async fn answers_that_nobody_takes_have_a_bound_for_the_whole_node() {
+async fn unread_responses_have_a_bound_for_the_whole_node() {
     let node = node(|limits| limits.answers_bytes_max = 200 << 10).await;
     let text = "x".repeat(60_000);
     node.say("hall", &[&text, &text]).await;

@@ -60,7 +60,7 @@ async fn every_list_in_pages() {
 }
 
 #[tokio::test]
-async fn a_user_lists_his_own_rooms() {
+async fn a_user_lists_their_own_rooms() {
     let node = Node::furnished().await;
     let rooms = node
         .ask("GET", "/v1/rooms", &[("x-quorate-user", "ann")])

@@ -91,12 +91,12 @@ async fn a_lock_from_its_grant_to_its_release() {
 }
 
 #[tokio::test]
-async fn who_is_refused_hears_who_holds_the_lock_and_who_waits() {
+async fn a_refusal_lists_the_holders_and_waiters() {
     let node = Node::new();
     let token = token(&node, "ann").await;
     node.replica.advance(1000);
     let wait = acquire(&node, "bob", 60_000, None);
-    let look = async {
+    let check = async {
         until_waiting(&node.replica, 1).await;
         node.replica.advance(500);
         let refused = acquire(&node, "carol", 0, None).await;
@@ -122,11 +122,11 @@ async fn who_is_refused_hears_who_holds_the_lock_and_who_waits() {
         assert!(problem.get("holders").is_none());
         release(&node, token).await.expect(204);
     };
-    tokio::join!(wait, look).0.expect(200);
+    tokio::join!(wait, check).0.expect(200);
 }
 
 #[tokio::test]
-async fn three_who_wait_are_served_in_their_order() {
+async fn waiters_are_served_in_order() {
     let node = Node::new();
     let served = std::sync::Mutex::new(vec![("ann", token(&node, "ann").await)]);
     let begin = async {
@@ -157,13 +157,13 @@ async fn three_who_wait_are_served_in_their_order() {
 }
 
 #[tokio::test]
-async fn a_wait_ends_at_its_deadline_and_a_grant_has_what_is_left() {
+async fn a_wait_ends_at_its_deadline_and_a_grant_reports_the_remaining_ttl() {
     let node = Node::new();
     token(&node, "ann").await;
-    let (told, tells) = tokio::sync::oneshot::channel();
+    let (ended_tx, ended_rx) = tokio::sync::oneshot::channel();
     let early = async {
         let answer = acquire(&node, "bob", 1000, None).await;
-        told.send(()).unwrap();
+        ended_tx.send(()).unwrap();
         answer
     };
     let late = async {
@@ -176,7 +176,7 @@ async fn a_wait_ends_at_its_deadline_and_a_grant_has_what_is_left() {
         assert_eq!(node.replica.waiters("deploy"), 2);
         node.replica.advance(1);
         assert_eq!(node.replica.waiters("deploy"), 1);
-        tells.await.unwrap();
+        ended_rx.await.unwrap();
         // Ann's ttl expires and Carol gets the lock. The response to Carol is delayed by 300 ms.
         node.replica.hold(true);
         node.replica.advance(4000);
@@ -266,7 +266,7 @@ async fn conditions_hold_as_for_any_entity() {
 }
 
 #[tokio::test]
-async fn a_wait_that_is_asked_for_again_is_the_same_wait() {
+async fn a_retry_with_the_same_key_joins_the_same_wait() {
     let node = Node::new();
     let held = token(&node, "ann").await;
     let first = acquire(&node, "bob", 60_000, Some("k1"));
@@ -323,7 +323,7 @@ async fn hold(node: &Served) {
 }
 
 #[tokio::test]
-async fn who_closes_his_connection_waits_no_more() {
+async fn a_waiter_that_disconnects_leaves_the_queue() {
     let node = Served::start(|_| ()).await;
     hold(&node).await;
     let bob = ask_and_wait(&node, "bob", None).await;
@@ -341,7 +341,7 @@ async fn who_closes_his_connection_waits_no_more() {
 }
 
 #[tokio::test]
-async fn what_is_granted_to_nobody_is_given_back() {
+async fn a_lock_granted_to_a_disconnected_client_is_released() {
     let node = Served::start(|_| ()).await;
     // The lock is granted at once, but the response is held back until the client has disconnected.
     node.replica.hold_outcomes(true);
@@ -363,7 +363,7 @@ async fn what_is_granted_to_nobody_is_given_back() {
 }
 
 #[tokio::test]
-async fn a_waiter_is_given_up_when_there_is_a_leader_again() {
+async fn a_waiter_is_abandoned_when_there_is_a_leader_again() {
     let node = Served::start(|_| ()).await;
     hold(&node).await;
     let bob = ask_and_wait(&node, "bob", None).await;
@@ -379,7 +379,7 @@ async fn a_waiter_is_given_up_when_there_is_a_leader_again() {
 }
 
 #[tokio::test]
-async fn whoever_asked_last_under_a_key_owns_the_wait() {
+async fn the_latest_request_with_a_key_owns_the_wait() {
     let node = Served::start(|_| ()).await;
     hold(&node).await;
     let first = ask_and_wait(&node, "bob", Some("k1")).await;
@@ -413,7 +413,7 @@ async fn whoever_asked_last_under_a_key_owns_the_wait() {
 }
 
 #[tokio::test]
-async fn a_node_that_goes_down_sends_those_who_wait_elsewhere() {
+async fn shutdown_ends_waits_with_a_503() {
     let node = Served::start(|_| ()).await;
     hold(&node).await;
     let mut unkeyed = ask_and_wait(&node, "bob", None).await;
@@ -433,7 +433,7 @@ async fn a_node_that_goes_down_sends_those_who_wait_elsewhere() {
 }
 
 #[tokio::test]
-async fn an_unknown_outcome_is_given_up_and_a_key_gets_time_to_come_back() {
+async fn an_unknown_outcome_is_abandoned_but_a_key_gets_time_to_retry() {
     let node = Node::new();
     let abandoned = || {
         let writes = node.replica.writes.lock().unwrap();
@@ -476,7 +476,7 @@ async fn an_unknown_outcome_is_given_up_and_a_key_gets_time_to_come_back() {
 }
 
 #[tokio::test]
-async fn a_wait_of_which_nobody_says_anything_ends_all_the_same() {
+async fn a_wait_times_out_even_without_a_tick() {
     let node = Node::new();
     token(&node, "ann").await;
     // No tick ends the wait. The request times out after its own time-out plus `wait_ms`.
@@ -490,7 +490,7 @@ async fn a_wait_of_which_nobody_says_anything_ends_all_the_same() {
 }
 
 #[tokio::test]
-async fn those_who_wait_leave_the_places_of_requests_at_work() {
+async fn waiters_do_not_hold_write_permits() {
     let limits = Limits {
         writes_max: 1,
         ..Limits::default()
@@ -598,7 +598,7 @@ async fn bad_input_changes_nothing() {
 }
 
 #[tokio::test]
-async fn a_user_cannot_give_back_what_another_holds() {
+async fn a_user_cannot_release_another_users_lock() {
     let node = Node::furnished().await;
     let body = json!({"owner": "ann's laptop", "ttl_ms": 5000}).to_string();
     let granted = node

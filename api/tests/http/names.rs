@@ -7,13 +7,13 @@ use serde_json::json;
 use crate::caller::Node;
 
 /// `kim` followed by a zero-width space. `IN_PATH` is its percent-encoded form.
-const UNSEEN: &str = "kim\u{200b}";
+const INVISIBLE: &str = "kim\u{200b}";
 const IN_PATH: &str = "kim%E2%80%8B";
 
 #[tokio::test]
-async fn nothing_new_has_a_name_that_nobody_can_tell_from_another() {
+async fn new_users_and_rooms_cannot_have_confusable_names() {
     let node = Node::furnished().await;
-    for name in [UNSEEN, ".", "..", "\u{2800}", "a\u{202e}b"] {
+    for name in [INVISIBLE, ".", "..", "\u{2800}", "a\u{202e}b"] {
         for (path, field) in [("/v1/users", "user"), ("/v1/rooms", "room")] {
             let body = match field {
                 "user" => json!({ "user": name }),
@@ -30,10 +30,10 @@ async fn nothing_new_has_a_name_that_nobody_can_tell_from_another() {
 }
 
 #[tokio::test]
-async fn what_has_such_a_name_keeps_it() {
+async fn an_existing_user_keeps_a_confusable_name() {
     let node = Node::furnished().await;
     let user = Command::CreateUser(CreateUser {
-        user: UNSEEN.to_owned(),
+        user: INVISIBLE.to_owned(),
         display_name: None,
         email: None,
         password_hash: None,
@@ -41,16 +41,16 @@ async fn what_has_such_a_name_keeps_it() {
     });
     node.replica.apply_at_once([user]);
     // A script that creates the user each day, to ensure that it exists, still gets 409 rather than 400.
-    node.post("/v1/users", json!({ "user": UNSEEN }))
+    node.post("/v1/users", json!({ "user": INVISIBLE }))
         .await
         .problem(409, "already_exists");
     let path = format!("/v1/users/{IN_PATH}");
-    assert_eq!(node.get(&path).await.expect(200).json()["user"], UNSEEN);
+    assert_eq!(node.get(&path).await.expect(200).json()["user"], INVISIBLE);
     node.ask("GET", "/v1/rooms", &[("x-quorate-user", IN_PATH)])
         .await
         .expect(200);
     node.ask("DELETE", &path, &[]).await.expect(204);
-    node.post("/v1/users", json!({ "user": UNSEEN }))
+    node.post("/v1/users", json!({ "user": INVISIBLE }))
         .await
         .problem(400, "bad_request");
 }

@@ -101,7 +101,7 @@ async fn start() -> (Node, Hook) {
     (node, Hook::start().await)
 }
 
-async fn call_both(node: &Node, text: &str) {
+async fn mention_both(node: &Node, text: &str) {
     let message = json!({"text": text, "mentions": ["ann", "bob"]});
     node.post("/v1/rooms/tea/messages", message).await.expect(201);
 }
@@ -113,18 +113,18 @@ fn claims(node: &Node) -> usize {
 }
 
 #[tokio::test]
-async fn only_what_no_feed_has_told_is_sent() {
+async fn only_messages_that_no_feed_delivered_are_notified() {
     let (node, hook) = start().await;
     hook.add(&node, ANN, "ann").await;
     hook.register(&node, BOB, "localhost", "bob").await.expect(204);
     let mut feed = Stream::open(&node, "/v1/stream", &[ANN]).await;
-    call_both(&node, "while open").await;
+    mention_both(&node, "while open").await;
     hook.expect("bob", &["while open"]).await;
-    call_both(&node, "just before closing").await;
+    mention_both(&node, "just before closing").await;
     while feed.next().await.unwrap().data["seq"] != 2 {}
     drop(feed);
     until(async || String::from_utf8_lossy(&node.get("/metrics").await.body).contains("quorate_http_streams 0")).await;
-    call_both(&node, "closed").await;
+    mention_both(&node, "closed").await;
     hook.expect("ann", &["closed"]).await;
 
     let first = hook.got.lock().unwrap()[0].1.clone();
@@ -136,14 +136,14 @@ async fn only_what_no_feed_has_told_is_sent() {
 }
 
 #[tokio::test]
-async fn only_what_was_not_accepted_is_sent_again_and_a_hanging_endpoint_holds_up_nobody() {
+async fn only_429_and_503_are_retried_and_a_hanging_endpoint_blocks_no_other() {
     let (node, hook) = start().await;
     for name in ["hang", "307", "404", "410", "429", "500", "503"] {
         hook.add(&node, ANN, name).await;
     }
-    call_both(&node, "one").await;
+    mention_both(&node, "one").await;
     until_counted(&node, "gone", 2).await;
-    call_both(&node, "two").await;
+    mention_both(&node, "two").await;
     for name in ["429", "503"] {
         hook.expect(name, &["one", "one", "two"]).await;
     }
@@ -165,10 +165,10 @@ async fn only_what_was_not_accepted_is_sent_again_and_a_hanging_endpoint_holds_u
 }
 
 #[tokio::test]
-async fn what_is_read_before_the_next_attempt_is_not_sent() {
+async fn a_notification_is_not_retried_once_its_message_is_read() {
     let (node, hook) = start().await;
     hook.add(&node, ANN, "503").await;
-    call_both(&node, "one").await;
+    mention_both(&node, "one").await;
     hook.expect("503", &["one"]).await;
     let read = node
         .send("PUT", "/v1/rooms/tea/receipts", &[ANN], r#"{"read":1}"#)
@@ -196,11 +196,11 @@ async fn quiet_hours_are_those_of_the_users_zone() {
 }
 
 #[tokio::test]
-async fn of_two_nodes_that_believe_they_lead_one_sends() {
+async fn only_one_of_two_apparent_leaders_sends() {
     let (node, hook) = start().await;
     let _deposed = Node::over(node.replica.clone(), allowing_loopback());
     hook.add(&node, ANN, "ann").await;
-    call_both(&node, "one").await;
+    mention_both(&node, "one").await;
     // Both nodes find the notification before either claims it, and the first claim has to be retried.
     node.replica.hold_answers(true);
     until(async || node.replica.answers_waiting.load(Ordering::Relaxed) == 2).await;
@@ -208,12 +208,12 @@ async fn of_two_nodes_that_believe_they_lead_one_sends() {
         .fail_next_write(ReplicaError::CommitUnknown("lost".to_owned()));
     node.replica.hold_answers(false);
     until(async || claims(&node) >= 3).await;
-    call_both(&node, "two").await;
+    mention_both(&node, "two").await;
     hook.expect("ann", &["one", "two"]).await;
 }
 
 #[tokio::test]
-async fn an_address_that_is_not_allowed_is_reached_neither_by_name_nor_by_number() {
+async fn a_forbidden_address_is_not_reached_by_host_name_or_by_ip() {
     let (lenient, hook) = start().await;
     lenient.replica.set_status(|status| status.state = RaftState::Follower);
     hook.add(&lenient, ANN, "allowed-earlier").await;
@@ -224,7 +224,7 @@ async fn an_address_that_is_not_allowed_is_reached_neither_by_name_nor_by_number
         assert!(problem["detail"].as_str().unwrap().contains("--outgoing-allow"));
     }
     hook.register(&node, ANN, "localhost", "named").await.expect(204);
-    call_both(&node, "one").await;
+    mention_both(&node, "one").await;
     until_counted(&node, "forbidden", 2).await;
     assert!(hook.got.lock().unwrap().is_empty());
 }
@@ -239,7 +239,7 @@ async fn without_devices_or_changes_the_store_is_left_alone() {
             std::mem::take(&mut *node.replica.reads.lock().unwrap()).len(),
         )
     };
-    call_both(&node, "nobody has a device").await;
+    mention_both(&node, "nobody has a device").await;
     assert_eq!(after_a_minute().await, (0, 0));
     hook.add(&node, ANN, "ann").await;
     after_a_minute().await;

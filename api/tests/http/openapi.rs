@@ -101,7 +101,7 @@ async fn references_lead_somewhere_and_components_are_used() {
 }
 
 #[tokio::test]
-async fn every_operation_says_what_it_is() {
+async fn every_operation_is_fully_described() {
     let document = contract::document().await;
     let mut ids = BTreeSet::new();
     for (method, path, operation) in operations(document) {
@@ -148,8 +148,8 @@ async fn the_routes_are_those_of_the_document() {
         assert_eq!(allowed, described, "{path}");
         reply.problem(405, "method_not_allowed");
     }
-    let doors = include_str!("../../src/routes/mod.rs").matches(".route(").count();
-    assert_eq!(doors, 1, "a route that bypasses Table::add is not documented");
+    let route_calls = include_str!("../../src/routes/mod.rs").matches(".route(").count();
+    assert_eq!(route_calls, 1, "a route that bypasses Table::add is not documented");
 }
 
 /// Returns the routes in the docs: lines that begin like `GET /v1/rooms/{room}`.
@@ -417,7 +417,7 @@ fn successes() -> Vec<(&'static str, &'static str, Option<Value>, u16)> {
 
 /// `Node::call` validates each response against its schema.
 #[tokio::test]
-async fn every_route_answers_as_it_says() {
+async fn every_route_responds_as_documented() {
     let document = contract::document().await;
     let mut asked = BTreeSet::new();
     for users in ["/v1/users", "/api/users"] {

@@ -23,7 +23,7 @@ async fn redirects_keep_path_and_query() {
 }
 
 #[tokio::test]
-async fn time_outs_reach_the_replica_and_hold_without_it() {
+async fn time_outs_are_passed_to_the_replica_and_also_enforced_by_the_api() {
     let node = Node::furnished().await;
     let begun = Instant::now();
     node.ask("GET", MESSAGES, &[("request-timeout-ms", "60000")])

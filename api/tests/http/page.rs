@@ -4,7 +4,7 @@ use crate::caller::Node;
 
 /// The content security policy lets the page connect only to nodes, and run only scripts that the node serves.
 #[tokio::test]
-async fn a_browser_is_told_what_the_page_may_do() {
+async fn the_page_has_a_strict_content_security_policy() {
     let node = Node::new();
     let page = node.get("/").await.expect(200);
     assert_eq!(page.header("content-type"), "text/html; charset=utf-8");

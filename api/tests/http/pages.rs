@@ -12,11 +12,11 @@ const BOB: (&str, &str) = ("x-quorate-user", "bob");
 /// Returns a node with the group `club`, which has ann, bob and three messages.
 async fn club() -> Node {
     let node = Node::furnished().await;
-    found(&node).await;
+    create_club(&node).await;
     node
 }
 
-async fn found(node: &Node) {
+async fn create_club(node: &Node) {
     let room = json!({"room": "club", "kind": "group", "members": ["ann", "bob"]});
     node.post("/v1/rooms", room).await.expect(201);
     node.say("club", &["one", "two", "three"]).await;
@@ -42,7 +42,7 @@ async fn counts(node: &Node) -> (u64, u64) {
 }
 
 #[tokio::test]
-async fn a_page_is_written_out_once_and_is_the_same_page() {
+async fn a_page_is_encoded_once_and_then_served_from_the_cache() {
     let node = club().await;
     let first = node.ask("GET", PAGE, &[ANN]).await.expect(200);
     let second = node.ask("GET", PAGE, &[BOB]).await.expect(200);
@@ -71,7 +71,7 @@ async fn a_page_is_written_out_once_and_is_the_same_page() {
 }
 
 #[tokio::test]
-async fn what_is_edited_redacted_or_deleted_is_not_shown_from_before() {
+async fn the_cache_serves_no_stale_message_after_an_edit_redaction_or_deletion() {
     let node = club().await;
     assert_eq!(texts(&node, ANN).await, ["one", "two", "three"]);
     let edit = json!({"text": "another"}).to_string();
@@ -84,7 +84,7 @@ async fn what_is_edited_redacted_or_deleted_is_not_shown_from_before() {
 
     node.ask("DELETE", "/v1/rooms/club", &[]).await.expect(204);
     node.get(PAGE).await.problem(404, "not_found");
-    found(&node).await;
+    create_club(&node).await;
     node.say("club", &["new"]).await;
     assert_eq!(texts(&node, ANN).await, ["one", "two", "three", "new"]);
 }

@@ -20,7 +20,7 @@ async fn put(node: &Node, who: (&str, &str), path: &str, body: serde_json::Value
 }
 
 #[tokio::test]
-async fn a_feed_tells_who_types_and_who_is_there() {
+async fn a_feed_reports_typing_and_presence() {
     let node = node().await;
     let state = node.replica.state();
     let mut stream = Stream::open(&node, "/v1/stream?presence=bob&presence=nobody", &[ANN]).await;

@@ -40,7 +40,7 @@ async fn a_record_is_written_only_while_its_guard_holds() {
 }
 
 #[tokio::test]
-async fn a_record_with_a_ttl_counts_down_and_goes() {
+async fn a_record_with_a_ttl_counts_down_and_expires() {
     let node = Node::new();
     let written = put(&node, TEA, &[], json!({"value": "x", "ttl_ms": 1000}))
         .await

@@ -203,7 +203,7 @@ async fn by_sender_and_time_best_or_newest_first() {
 }
 
 #[tokio::test]
-async fn pages_go_on_at_another_node_while_people_talk() {
+async fn pagination_continues_on_another_node_while_messages_arrive() {
     let node = Node::furnished().await;
     say_all(
         &node,

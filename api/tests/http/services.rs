@@ -44,7 +44,7 @@ async fn poll_during(node: &Node, headers: &[(&str, &str)], happens: impl Future
 }
 
 #[tokio::test]
-async fn instances_are_listed_by_their_health_until_they_leave_or_fall_silent() {
+async fn instances_are_listed_by_their_health_until_they_leave_or_expire() {
     let node = Node::new();
     let body = json!({"address": "[::1]:80", "ttl_ms": 5000, "attributes": {"zone": "a"}});
     let a = node.send("PUT", &format!("{ORDERS}/a"), &[], body.to_string()).await;
@@ -81,7 +81,7 @@ async fn instances_are_listed_by_their_health_until_they_leave_or_fall_silent() 
 }
 
 #[tokio::test]
-async fn a_long_poll_ends_with_a_change_of_its_service_and_with_no_heartbeat() {
+async fn a_long_poll_ends_on_a_change_of_its_service_but_not_on_a_heartbeat() {
     let node = Node::new();
     let first = async { drop(register(&node, "orders/a", "passing").await) };
     assert_eq!(names(&poll_during(&node, &[], first).await.json()), ["a"]);

@@ -85,7 +85,7 @@ async fn sign_in(node: &Node, user: &str, password: &str) -> String {
 const INVALID_TOKEN: &str = "Bearer error=\"invalid_token\"";
 
 #[tokio::test]
-async fn a_password_becomes_a_token_that_says_who_asks() {
+async fn signing_in_returns_a_token_that_identifies_the_caller() {
     for enforced in [false, true] {
         let node = node(enforced).await;
         let body = json!({"user": "ann", "password": PASSWORD, "device": "laptop"});
@@ -127,7 +127,7 @@ async fn a_password_becomes_a_token_that_says_who_asks() {
 }
 
 #[tokio::test]
-async fn a_name_is_found_however_the_keyboard_writes_it() {
+async fn a_user_name_is_normalized_at_sign_in() {
     let node = node(true).await;
     let body = json!({"user": "zo\u{eb}", "password": PASSWORD});
     as_root(&node, "POST", "/v1/users", body).await.expect(201);
@@ -137,7 +137,7 @@ async fn a_name_is_found_however_the_keyboard_writes_it() {
 }
 
 #[tokio::test]
-async fn whatever_is_wrong_with_a_sign_in_is_answered_alike() {
+async fn all_wrong_credentials_get_the_same_error() {
     let node = node(true).await;
     let mut details = Vec::new();
     for (user, password) in [
@@ -196,7 +196,7 @@ async fn whatever_is_wrong_with_a_sign_in_is_answered_alike() {
 /// A repeated sign-in creates a second session even with the same idempotency key, because a token is revealed only
 /// once.
 #[tokio::test]
-async fn a_sign_in_takes_no_key() {
+async fn a_sign_in_ignores_the_idempotency_key() {
     let node = node(true).await;
     let key = [("idempotency-key", "k")];
     let body = json!({"user": "ann", "password": PASSWORD}).to_string();
@@ -293,11 +293,11 @@ async fn where_sign_up_is_open_people_make_their_own_accounts() {
 
 /// Concurrent sign-ins queue up until their request time-out, instead of being refused.
 #[tokio::test]
-async fn those_who_sign_in_together_are_all_let_in() {
+async fn concurrent_sign_ins_all_succeed() {
     let node = node(true).await;
     let body = json!({"user": "ann", "password": PASSWORD}).to_string();
-    let patient = [("request-timeout-ms", "60000")];
-    let sign_ins = (0..4).map(|_| node.send("POST", SESSIONS, &patient, body.clone()));
+    let long_timeout = [("request-timeout-ms", "60000")];
+    let sign_ins = (0..4).map(|_| node.send("POST", SESSIONS, &long_timeout, body.clone()));
     for reply in futures::future::join_all(sign_ins).await {
         reply.expect(201);
     }
@@ -446,10 +446,10 @@ async fn where_accounts_are_enforced_only_a_token_opens_a_route() {
 /// Hashing is expensive, so the caller is authenticated first. Otherwise these requests would fill the hashing queue
 /// and get 429.
 #[tokio::test]
-async fn no_password_is_hashed_for_a_stranger() {
+async fn no_password_is_hashed_for_an_unauthenticated_caller() {
     let node = node(true).await;
-    let stranger = format!("qst_{}", "0".repeat(64));
-    let patches = (0..120).map(|_| with_token(&node, &stranger, "PATCH", "/v1/users/ann", json!({"password": "x"})));
+    let unknown = format!("qst_{}", "0".repeat(64));
+    let patches = (0..120).map(|_| with_token(&node, &unknown, "PATCH", "/v1/users/ann", json!({"password": "x"})));
     for reply in futures::future::join_all(patches).await {
         reply.problem(401, "unauthenticated");
     }
@@ -458,11 +458,11 @@ async fn no_password_is_hashed_for_a_stranger() {
 /// This node may not yet know a session that just began on another node, so it repeats the look-up as a linearizable
 /// read.
 #[tokio::test]
-async fn a_session_is_asked_about_elsewhere_before_it_is_refused() {
+async fn an_unknown_session_is_checked_linearizably_before_it_is_refused() {
     let node = node(true).await;
-    let stranger = format!("qst_{}", "0".repeat(64));
+    let unknown = format!("qst_{}", "0".repeat(64));
     node.replica.reads.lock().unwrap().clear();
-    ask(&node, &stranger, "/v1/cluster")
+    ask(&node, &unknown, "/v1/cluster")
         .await
         .problem(401, "unauthenticated");
     let levels: Vec<_> = node
@@ -487,7 +487,7 @@ async fn rest_of(mut body: Body) -> String {
 }
 
 #[tokio::test]
-async fn an_open_stream_ends_with_its_session_and_says_nothing() {
+async fn an_open_stream_ends_with_its_session_without_an_event() {
     let node = node(false).await;
     let mut streams = Vec::new();
     let mut tokens = Vec::new();

@@ -61,7 +61,7 @@ async fn readers_share_a_lock_and_do_not_overtake_a_writer() {
 }
 
 #[tokio::test]
-async fn a_broken_lock_goes_to_the_next_and_its_holders_hear_why() {
+async fn a_broken_lock_passes_to_the_next_waiter_and_its_holders_get_the_reason() {
     let node = Node::new();
     let ann = granted(acquire(&node, "ann", "shared", 0).await, "shared");
     let force = async {

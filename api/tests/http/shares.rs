@@ -61,7 +61,7 @@ async fn admitted(
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_user_leaves_places_of_each_kind_to_others() {
+async fn one_user_leaves_permits_of_each_kind_to_others() {
     for (path, is_ahead) in [
         ("/v1/rooms/hall?level=local", true),
         ("/v1/rooms/hall/stream", false),
@@ -121,7 +121,7 @@ async fn small_bodies_that_wait_for_a_lock_count_for_their_caller() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn numbers_count_as_long_as_they_become() {
+async fn numbers_count_with_their_expanded_length() {
     // A body of 15 kB counts as small. With `1e15` it expands to 57 kB, which count three times against the caller's
     // 512 KiB.
     for (number, expected) in [("1000", 20), ("1e15", 3)] {

@@ -113,7 +113,7 @@ async fn read_until(socket: &mut TcpStream, wanted: &str) -> String {
 }
 
 #[tokio::test]
-async fn silence_and_half_a_head_are_cut() {
+async fn silent_connections_and_incomplete_headers_time_out() {
     let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
     assert_eq!(node.exchange(b"").await, "");
     assert_eq!(node.exchange(b"GET /livez HTT").await, "");
@@ -125,7 +125,7 @@ async fn silence_and_half_a_head_are_cut() {
 }
 
 #[tokio::test]
-async fn a_head_that_drips_is_cut() {
+async fn slowly_sent_headers_time_out() {
     let node = Served::start(|limits| limits.header_read_timeout = SHORT).await;
     let (mut read, mut write) = node.connect().await.into_split();
     let drip = async {
@@ -204,7 +204,7 @@ async fn a_flood_of_headers() {
 }
 
 #[tokio::test]
-async fn connections_are_kept_and_in_the_end_cut() {
+async fn connections_are_reused_and_time_out_when_idle() {
     let node = Served::start(|limits| limits.keep_alive_timeout = SHORT).await;
     let mut socket = node.connect().await;
     for _ in 0..3 {
@@ -252,7 +252,7 @@ async fn beyond_the_bound_connections_are_turned_away() {
 }
 
 #[tokio::test]
-async fn a_peer_that_takes_nothing_is_cut() {
+async fn a_peer_that_reads_nothing_is_disconnected() {
     let node = Served::start(|limits| limits.write_stall_timeout = SHORT).await;
     node.room().await;
     let message = format!(r#"{{"text":"{}"}}"#, "x".repeat(65_000));
@@ -277,7 +277,7 @@ async fn a_peer_that_takes_nothing_is_cut() {
 }
 
 #[tokio::test]
-async fn a_large_refused_body_still_gets_its_answer() {
+async fn a_large_refused_body_still_gets_its_response() {
     let node = Served::start(|_| ()).await;
     let body = " ".repeat((4 << 20) + 1);
     let answer = node.request("POST", "/v1/rooms", &body).await;
@@ -325,7 +325,7 @@ async fn shutdown_lets_requests_finish_and_ends_streams() {
 }
 
 #[tokio::test]
-async fn shutdown_waits_only_so_long() {
+async fn shutdown_waits_at_most_the_grace_period() {
     let node = Served::start(|limits| limits.shutdown_grace = SHORT).await;
     node.replica.hold(true);
     let mut under_way = node.connect().await;

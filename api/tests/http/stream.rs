@@ -149,7 +149,7 @@ pub(crate) async fn until(node: &Node, line: &str) {
 }
 
 #[tokio::test]
-async fn from_now_on() {
+async fn a_stream_starts_at_the_current_position() {
     let node = Node::furnished().await;
     node.say("hall", &["before"]).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
@@ -186,7 +186,7 @@ async fn from_now_on() {
 }
 
 #[tokio::test]
-async fn after_a_seq_and_on() {
+async fn a_stream_starts_after_a_seq_and_continues_live() {
     let node = Node::furnished().await;
     let texts: Vec<String> = (1..=100).map(|n| n.to_string()).collect();
     let texts: Vec<&str> = texts.iter().map(String::as_str).collect();
@@ -282,13 +282,13 @@ async fn edits_and_redactions() {
     // A reader that resumes later gets every event, each with the message's current text.
     edit(&node, 1, "later").await;
     let late = Stream::resume(&node, &start).await.take(4).await;
-    let told: Vec<_> = late
+    let texts: Vec<_> = late
         .iter()
         .map(|event| (event.event.as_str(), &event.data["text"]))
         .collect();
     let later = json!("later");
     assert_eq!(
-        told,
+        texts,
         [
             ("edit", &later),
             ("redact", &Value::Null),
@@ -362,7 +362,7 @@ async fn the_last_event_id_wins_and_is_checked() {
 
 /// A browser stops reconnecting after one 503, so resuming must work without a leader. No event is repeated or skipped.
 #[tokio::test]
-async fn who_says_where_he_is_needs_no_leader() {
+async fn resuming_a_stream_needs_no_leader() {
     for by_id in [true, false] {
         let node = Node::furnished().await;
         node.say("hall", &["1", "2", "3"]).await;
@@ -382,7 +382,7 @@ async fn who_says_where_he_is_needs_no_leader() {
 }
 
 #[tokio::test]
-async fn without_a_leader_nobody_goes_back_or_comes_in() {
+async fn without_a_leader_a_stream_that_needs_newer_state_is_refused() {
     let node = Node::furnished().await;
     node.say("hall", &["1", "2"]).await;
     let position = node.get("/v1/rooms/hall").await.header("x-quorate-position").to_owned();
@@ -405,7 +405,7 @@ async fn without_a_leader_nobody_goes_back_or_comes_in() {
 }
 
 #[tokio::test]
-async fn bookmarks_come_by_themselves_and_move_on() {
+async fn bookmarks_are_sent_periodically_and_advance() {
     let node = Node::furnished_with(limits(|limits| limits.bookmark_interval = Duration::from_millis(10))).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     let first = stream.expect("bookmark").await;
@@ -418,7 +418,7 @@ async fn bookmarks_come_by_themselves_and_move_on() {
 }
 
 #[tokio::test]
-async fn a_slow_reader_is_told_and_can_resume() {
+async fn a_slow_reader_gets_a_slow_consumer_event_and_can_resume() {
     let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_millis(20))).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
@@ -452,7 +452,7 @@ async fn a_slow_reader_is_told_and_can_resume() {
 }
 
 #[tokio::test]
-async fn it_ends_with_the_room_and_with_the_membership() {
+async fn a_stream_ends_with_the_room_and_with_the_membership() {
     let node = Node::furnished().await;
     let mut hall = Stream::open(&node, STREAM, &[]).await;
     hall.expect("bookmark").await;
@@ -504,7 +504,7 @@ async fn a_room_made_anew_is_another_room() {
 }
 
 #[tokio::test]
-async fn it_ends_when_the_node_shuts_down() {
+async fn a_stream_ends_when_the_node_shuts_down() {
     let node = Node::furnished().await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;
@@ -513,7 +513,7 @@ async fn it_ends_when_the_node_shuts_down() {
 }
 
 #[tokio::test]
-async fn only_so_many_streams() {
+async fn the_number_of_streams_is_limited() {
     let node = Node::furnished_with(limits(|limits| limits.streams_max = 1)).await;
     let mut stream = Stream::open(&node, STREAM, &[]).await;
     stream.expect("bookmark").await;

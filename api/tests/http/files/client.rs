@@ -15,7 +15,7 @@ fn client(served: &Served) -> Client {
 }
 
 #[tokio::test]
-async fn a_broken_upload_begins_again_and_a_broken_download_goes_on() {
+async fn a_failed_upload_restarts_and_a_failed_download_resumes() {
     let served = Served::start(|_| {}).await;
     let (client, store) = (client(&served), &served.replica.files);
     let bytes: Vec<u8> = (0..500_000_u32).flat_map(u32::to_le_bytes).collect();
@@ -39,7 +39,7 @@ async fn a_refusal_arrives_while_the_file_is_still_being_sent() {
 }
 
 #[tokio::test]
-async fn files_come_through_every_door_and_are_shown_with_their_messages() {
+async fn files_can_be_attached_over_every_transport_and_appear_in_their_messages() {
     let served = Served::start(|_| {}).await;
     let (client, node) = (
         client(&served),

@@ -24,7 +24,7 @@ async fn smaller(node: &Node, path: &str, query: &str) -> RgbImage {
 }
 
 #[tokio::test]
-async fn each_kind_is_made_to_fit_once_and_never_larger() {
+async fn each_format_is_resized_once_and_never_enlarged() {
     for format in [ImageFormat::Jpeg, ImageFormat::Png, ImageFormat::WebP, ImageFormat::Gif] {
         let node = Node::furnished().await;
         let (path, file) = upload(&node, picture(format)).await;
@@ -45,7 +45,7 @@ async fn each_kind_is_made_to_fit_once_and_never_larger() {
 }
 
 #[tokio::test]
-async fn a_photo_is_turned_as_its_camera_says() {
+async fn a_photo_is_rotated_by_its_exif_orientation() {
     let node = Node::furnished().await;
     let jpeg = picture(ImageFormat::Jpeg);
     let quarter_turn = b"\xff\xe1\0\x22Exif\0\0MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";

@@ -11,7 +11,7 @@ use super::{ANN, BOB, upload};
 use crate::caller::Node;
 
 #[tokio::test]
-async fn media_is_shown_and_everything_else_is_saved() {
+async fn media_is_served_inline_and_everything_else_as_an_attachment() {
     let node = Node::furnished().await;
     let padded = |head: &[u8]| [head, &[0; 300]].concat();
     for (bytes, media_type, how) in [
@@ -66,7 +66,7 @@ async fn media_is_shown_and_everything_else_is_saved() {
 }
 
 #[tokio::test]
-async fn a_name_stays_a_name() {
+async fn a_file_name_is_sanitized_in_the_header() {
     let node = Node::furnished().await;
     let made = node
         .send("POST", "/v1/files?name=%E8%8C%B6%22;%E2%80%AEa.txt", &[], "tea")
@@ -112,7 +112,7 @@ async fn ranges_and_tags() {
 }
 
 #[tokio::test]
-async fn a_link_is_for_one_file_for_a_while_and_as_long_as_its_maker_may_read() {
+async fn a_link_covers_one_file_until_it_expires_or_its_creator_loses_access() {
     let node = Node::furnished().await;
     let (other_path, other) = upload(&node, "tea").await;
     let (path, file) = upload(&node, "tea").await;

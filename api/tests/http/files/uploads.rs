@@ -53,7 +53,7 @@ async fn a_repeated_upload_is_the_same_file_also_when_it_has_filled_the_quota() 
 }
 
 #[tokio::test]
-async fn what_no_majority_has_is_no_file() {
+async fn a_failed_upload_creates_no_file() {
     let node = Node::furnished().await;
     let before = node.replica.state();
     *node.replica.files.put_fault.lock().unwrap() = Some(ReplicaError::DiskFull);
@@ -64,7 +64,7 @@ async fn what_no_majority_has_is_no_file() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_upload_may_take_long_but_not_drip() {
+async fn a_long_upload_needs_a_minimum_rate() {
     for (piece_bytes, status) in [(64 << 10, 201), (100, 408)] {
         let node = Node::furnished().await;
         let pieces = stream::iter(0..80).then(move |_| async move {
@@ -78,7 +78,7 @@ async fn an_upload_may_take_long_but_not_drip() {
 }
 
 #[tokio::test]
-async fn one_user_does_not_take_all_places() {
+async fn one_user_cannot_take_all_upload_permits() {
     let node = small_node().await;
     let mut slow = Box::pin(node.send("POST", "/v1/files", &[ANN], silent()));
     assert!(futures::poll!(&mut slow).is_pending());
@@ -91,7 +91,7 @@ async fn one_user_does_not_take_all_places() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn uploads_that_become_no_file_do_not_fill_the_disks() {
+async fn failed_uploads_do_not_fill_the_disks() {
     let node = small_node().await;
     for _ in 0..4 {
         node.replica.fail_next_write(ReplicaError::NoLeader);

@@ -18,7 +18,7 @@ use crate::caller::Node;
 const ANY: u64 = u64::MAX;
 
 #[tokio::test]
-async fn what_is_gone_is_not_found_even_before_the_index_knows() {
+async fn removed_text_is_not_found_even_before_the_index_catches_up() {
     let node = Node::furnished().await;
     // The index catches up only when a search runs.
     let index = node.replica.index(ANY, |options| options.behind_max = Duration::MAX);
@@ -44,7 +44,7 @@ async fn what_is_gone_is_not_found_even_before_the_index_knows() {
 }
 
 #[tokio::test]
-async fn while_it_is_built_it_says_so_and_misses_no_change() {
+async fn a_partly_built_index_reports_incomplete_results_and_misses_no_change() {
     let node = Node::furnished().await;
     say_all(&node, "hall", (1..=4).map(|n| format!("tea {n}"))).await;
     say_all(&node, "den", (5..=8).map(|n| format!("tea {n}"))).await;
@@ -79,7 +79,7 @@ async fn building_waits_for_a_state_that_a_crash_has_set_back() {
     let newer = node.replica.state();
     let index = node.replica.index(1, |options| options.step_messages = 1);
     until(async || index.search().status().messages == 1).await;
-    let looks = async |more| {
+    let wait_for_reads = async |more| {
         let enough = index.reads() + more;
         until(async || {
             ask(&node, "root", "tea").await;
@@ -88,30 +88,30 @@ async fn building_waits_for_a_state_that_a_crash_has_set_back() {
         .await;
     };
     node.replica.set_state(&older);
-    looks(2).await;
+    wait_for_reads(2).await;
     index.allow(ANY);
-    looks(6).await;
+    wait_for_reads(6).await;
     node.replica.set_state(&newer);
     assert_eq!(found(&node, "root", "tea").await.len(), 3);
 }
 
 #[tokio::test]
-async fn it_stays_exact_through_many_commits_and_merges() {
+async fn the_index_stays_exact_through_many_commits_and_merges() {
     let node = Node::furnished().await;
     let index = node.replica.index(ANY, |options| {
         (options.step_messages, options.scrub_every) = (3, Duration::ZERO)
     });
-    let mut dice = StdRng::seed_from_u64(1);
+    let mut rng = StdRng::seed_from_u64(1);
     let (mut said, mut last) = (BTreeMap::new(), 0);
     for round in 0..400 {
-        let word = ["red", "green", "blue"][dice.random_range(0..3)];
-        let (text, seq) = (format!("{word} {round}"), last - dice.random_range(0..20));
+        let word = ["red", "green", "blue"][rng.random_range(0..3)];
+        let (text, seq) = (format!("{word} {round}"), last - rng.random_range(0..20));
         let path = format!("rooms/hall/messages/{seq}");
-        if !said.contains_key(&seq) || dice.random_bool(0.4) {
+        if !said.contains_key(&seq) || rng.random_bool(0.4) {
             node.say("hall", &[&text]).await;
             last += 1;
             said.insert(last, text);
-        } else if dice.random_bool(0.7) {
+        } else if rng.random_bool(0.7) {
             change(&node, "PATCH", &path, json!({ "text": text })).await;
             said.insert(seq, text);
         } else {
@@ -154,7 +154,7 @@ async fn redacted_words_leave_the_disk_though_nobody_searches() {
 }
 
 #[tokio::test]
-async fn it_is_built_again_when_it_cannot_go_on() {
+async fn the_index_is_rebuilt_after_an_unrecoverable_failure() {
     for mishap in ["journal", "epoch", "panic", "removed", "flipped", "cut"] {
         let node = Node::furnished().await;
         say_all(

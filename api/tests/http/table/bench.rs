@@ -16,7 +16,7 @@ pub(super) struct Bench<'a> {
     world: &'a World,
     open: Node,
     enforced: Node,
-    impatient: Node,
+    short_body_timeout: Node,
 }
 
 impl<'a> Bench<'a> {
@@ -34,7 +34,7 @@ impl<'a> Bench<'a> {
             },
             ..ApiConfig::default()
         });
-        let impatient = over(limited(Limits {
+        let short_body_timeout = over(limited(Limits {
             body_read_timeout: Duration::from_millis(1),
             ..Limits::default()
         }));
@@ -42,7 +42,7 @@ impl<'a> Bench<'a> {
             world,
             open,
             enforced,
-            impatient,
+            short_body_timeout,
         }
     }
 
@@ -99,8 +99,8 @@ impl<'a> Bench<'a> {
                 };
                 Node::over(self.open.replica.clone(), config)
             }
-            Fault::SlowBody => shared(&self.impatient),
-            Fault::Limited => self.used_up(case).await,
+            Fault::SlowBody => shared(&self.short_body_timeout),
+            Fault::Limited => self.rate_limited_node(case).await,
             Fault::Read(error) => {
                 let node = own();
                 node.replica.fail_next(error);
@@ -125,7 +125,7 @@ impl<'a> Bench<'a> {
     }
 
     /// Returns a node on which the caller has exhausted the rate limit.
-    async fn used_up(&self, case: &Case) -> Node {
+    async fn rate_limited_node(&self, case: &Case) -> Node {
         if case.ask.is_sign_in() {
             // A sign-in has no authenticated caller. Its attempts are limited instead, whatever their result.
             let node = self.world.node(ApiConfig::default());

@@ -63,7 +63,7 @@ fn query(route: &Route) -> Vec<Case> {
     let sound = &route.sound;
     let mut cases = vec![bad(sound.clone().query("nonsense=1")).saying("nonsense")];
     cases.push(bad(sound.clone().query("%zz=1")));
-    for (_, name) in route.parameters.iter().filter(|(place, _)| *place == "query") {
+    for (_, name) in route.parameters.iter().filter(|(location, _)| *location == "query") {
         let values: &[&str] = match *name {
             "level" => &["strong", "", "Local"],
             "redirect" | "verbose" | "all" | "public" | "healthy" | "force" => &["yes", "1"],
@@ -161,7 +161,7 @@ fn headers(route: &Route, world: &World) -> Vec<Case> {
             all.push(("if-none-match", vec!["\"7\"", "x"]));
         }
     }
-    for (_, name) in route.parameters.iter().filter(|(place, _)| *place == "header") {
+    for (_, name) in route.parameters.iter().filter(|(location, _)| *location == "header") {
         match name.to_ascii_lowercase().as_str() {
             "last-event-id" => all.push(("last-event-id", vec!["x", "1", ""])),
             // The node replaces an invalid request id.

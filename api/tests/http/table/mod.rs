@@ -141,13 +141,13 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
         }
         ("PUT" | "DELETE", "/v1/locks/{lock}", "conflict") => Some("only below cluster version 4"),
         ("GET", "/v1/locks/{lock}/stream", "not_found") => Some("a missing lock is shown as free"),
-        (_, pattern, "conflict") if is_named_freely(pattern) => Some("only below cluster version 4"),
+        (_, pattern, "conflict") if needs_no_creation(pattern) => Some("only below cluster version 4"),
         (_, pattern, "not_a_member" | "banned") if pattern.contains("/incoming") => {
             Some("a caller who is not an owner gets forbidden")
         }
-        (_, pattern, "conflict") if is_of_queues(pattern) => Some("only below cluster version 4, or at a limit"),
+        (_, pattern, "conflict") if is_queue_route(pattern) => Some("only below cluster version 4, or at a limit"),
         ("GET", "/v1/records/{collection}/{key}", "not_found") => None,
-        ("GET" | "PUT", pattern, "not_found") if is_named_freely(pattern) => {
+        ("GET" | "PUT", pattern, "not_found") if needs_no_creation(pattern) => {
             Some("a missing entity is shown as empty, or created")
         }
         ("GET", "/readyz", "shutting_down") => Some("only a real server shuts down; see `sockets`"),
@@ -156,11 +156,11 @@ fn stays_empty(route: &Route, code: &str) -> Option<&'static str> {
 }
 
 /// Returns whether the route is about elections, services or collections, which need not be created first.
-fn is_named_freely(pattern: &str) -> bool {
+fn needs_no_creation(pattern: &str) -> bool {
     matches!(pattern.split('/').nth(2), Some("elections" | "services" | "records"))
 }
 
-fn is_of_queues(pattern: &str) -> bool {
+fn is_queue_route(pattern: &str) -> bool {
     pattern.contains("/incoming") || matches!(pattern.split('/').nth(2), Some("changes" | "consumers" | "hooks"))
 }
 
@@ -282,7 +282,7 @@ fn check(case: &Case, node: &Node, reply: &Reply) {
 
 /// The base requests must succeed. Otherwise a refusal after adding an error would prove nothing.
 #[tokio::test]
-async fn a_sound_request_is_not_refused() {
+async fn a_valid_request_is_not_refused() {
     let world = world().await;
     for route in routes(world).await {
         let node = world.node(ApiConfig::default());

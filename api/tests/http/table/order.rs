@@ -27,7 +27,7 @@ const ORDER: [(u16, &str); 16] = [
     (422, "invalid"),
 ];
 
-fn place(status: u16, code: &str) -> Option<usize> {
+fn rank(status: u16, code: &str) -> Option<usize> {
     let found = ORDER.iter().position(|row| *row == (status, code))?;
     // Adjacent rows with the same status share a rank. The two 404s and the two 422s are ranked separately.
     ORDER[..=found]
@@ -101,14 +101,14 @@ const FLAWS: [Flaw; 9] = [
 
 impl Flaw {
     /// Returns whether this flaw applies to the route. A route that never returns the error ignores the flaw.
-    fn is_of(&self, route: &Route) -> bool {
+    fn applies_to(&self, route: &Route) -> bool {
         ["no route", "method_not_allowed"].contains(&self.code) || route.gives(self.status, self.code)
     }
 }
 
 /// Returns the error that a request with both errors gets, or `None` if their order is not defined.
 fn first<'a>(one: (u16, &'a str), other: (u16, &'a str)) -> Option<(u16, &'a str)> {
-    let (a, b) = (place(one.0, one.1)?, place(other.0, other.1)?);
+    let (a, b) = (rank(one.0, one.1)?, rank(other.0, other.1)?);
     match a.cmp(&b) {
         std::cmp::Ordering::Less => Some(one),
         std::cmp::Ordering::Equal => None,
@@ -116,21 +116,21 @@ fn first<'a>(one: (u16, &'a str), other: (u16, &'a str)) -> Option<(u16, &'a str
     }
 }
 
-async fn hold(bench: &Bench<'_>, ask: Ask, (status, code): (u16, &'static str)) {
+async fn assert_refused(bench: &Bench<'_>, ask: Ask, (status, code): (u16, &'static str)) {
     let code = if code == "no route" { "not_found" } else { code };
     bench.refuses(&Case::new(status, code, ask)).await;
 }
 
 #[tokio::test]
-async fn of_two_flaws_that_any_request_may_have() {
+async fn order_of_two_general_errors() {
     let world = world().await;
     let bench = Bench::new(world);
     for route in routes(world).await {
-        let flaws: Vec<_> = FLAWS.iter().filter(|flaw| flaw.is_of(&route)).collect();
+        let flaws: Vec<_> = FLAWS.iter().filter(|flaw| flaw.applies_to(&route)).collect();
         for (n, one) in flaws.iter().enumerate() {
             for other in &flaws[n + 1..] {
-                if let Some(told) = first((one.status, one.code), (other.status, other.code)) {
-                    hold(&bench, (other.put)((one.put)(route.sound.clone())), told).await;
+                if let Some(expected) = first((one.status, one.code), (other.status, other.code)) {
+                    assert_refused(&bench, (other.put)((one.put)(route.sound.clone())), expected).await;
                 }
             }
         }
@@ -138,7 +138,7 @@ async fn of_two_flaws_that_any_request_may_have() {
 }
 
 #[tokio::test]
-async fn of_such_a_flaw_and_one_that_is_the_routes_own() {
+async fn order_of_a_general_and_a_route_specific_error() {
     let world = world().await;
     let bench = Bench::new(world);
     let document = contract::document().await;
@@ -149,19 +149,19 @@ async fn of_such_a_flaw_and_one_that_is_the_routes_own() {
         let route = routes.iter().find(is_its).unwrap();
         // The checks of a whole transaction run before those of its operations.
         let is_early = |flaw: &Flaw| pattern == "/v1/txn" && matches!(flaw.status, 400 | 412);
-        for flaw in FLAWS.iter().filter(|flaw| flaw.is_of(route) && !is_early(flaw)) {
-            if let Some(told) = first((flaw.status, flaw.code), (row.status, row.code)) {
-                hold(&bench, (flaw.put)(row.ask.clone()), told).await;
+        for flaw in FLAWS.iter().filter(|flaw| flaw.applies_to(route) && !is_early(flaw)) {
+            if let Some(expected) = first((flaw.status, flaw.code), (row.status, row.code)) {
+                assert_refused(&bench, (flaw.put)(row.ask.clone()), expected).await;
             }
         }
     }
 }
 
 #[tokio::test]
-async fn of_two_that_are_the_routes_own() {
+async fn order_of_two_route_specific_errors() {
     let world = world().await;
     let bench = Bench::new(world);
     for case in parse(include_str!("order.txt"), true, world) {
-        hold(&bench, case.ask, (case.status, case.code)).await;
+        assert_refused(&bench, case.ask, (case.status, case.code)).await;
     }
 }

@@ -20,15 +20,15 @@ fn only_the_record(before: &MemoryView, after: &MemoryView, case: &Case) {
     let mut added = Vec::new();
     let old: std::collections::BTreeMap<&[u8], &[u8]> = before.iter().collect();
     for (key, value) in after.iter() {
-        let (_, place) = Key::decode(key).unwrap();
-        match (old.get(key), place) {
+        let (_, row_key) = Key::decode(key).unwrap();
+        match (old.get(key), row_key) {
             // The system row holds the number of records and their earliest expiry, so it changes. Its other fields are
             // compared below.
             (_, Key::System(_)) => {}
-            (Some(old), place) => assert_eq!(*old, value, "{case}: {place:?} has changed"),
+            (Some(old), row_key) => assert_eq!(*old, value, "{case}: {row_key:?} has changed"),
             (None, Key::Dedup(at::Dedup { key, .. })) => added.push(("record", key)),
             (None, Key::DedupExpiry(at::DedupExpiry { key, .. })) => added.push(("expiry", key)),
-            (None, place) => panic!("{case}: {place:?} is new"),
+            (None, row_key) => panic!("{case}: {row_key:?} is new"),
         }
     }
     assert_eq!(added, [("record", KEY), ("expiry", KEY)], "{case}");

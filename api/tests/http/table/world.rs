@@ -43,7 +43,7 @@ pub(super) struct World {
 
 /// Returns the fixture that all tests of a process share. Tests only read or copy it.
 pub(super) async fn world() -> &'static World {
-    WORLD.get_or_init(World::furnish).await
+    WORLD.get_or_init(World::build).await
 }
 
 impl World {
@@ -53,7 +53,7 @@ impl World {
         Node::over(self.replica.twin(), config)
     }
 
-    async fn furnish() -> Self {
+    async fn build() -> Self {
         let node = Node::new();
         node.replica.apply_at_once([Command::CreateUser(CreateUser {
             user: "ann".to_owned(),
@@ -118,7 +118,7 @@ impl World {
         let release = format!("/v1/locks/free?token={free}");
         done(&node, "ann", "DELETE", &release, Value::Null).await;
 
-        let delivery = furnish_bus(&node).await;
+        let delivery = set_up_bus(&node).await;
 
         let theme = json!({"value": {"dark": true}});
         done(&node, "ann", "PUT", "/v1/me/data/theme", theme).await;
@@ -184,7 +184,7 @@ impl World {
 
 /// Sets up the bus, with `bot` as a service that is banned from the room `full`. Returns the id of a pending hook
 /// delivery, which these nodes never send.
-async fn furnish_bus(node: &Node) -> String {
+async fn set_up_bus(node: &Node) -> String {
     done(node, "", "PATCH", "/v1/users/bot", json!({"role": "service"})).await;
     let instance = json!({"address": "a.invalid:80", "ttl_ms": 3_600_000});
     for (who, path, body) in [
