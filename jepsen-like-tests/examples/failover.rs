@@ -88,11 +88,11 @@ async fn measure(fault: Fault, rounds: usize) -> Result<()> {
     let cluster = Arc::new(options().start().await?);
     let writers = Writers::start(&cluster).await?;
     let mut gaps = Vec::new();
-    let mut won = Won::default();
+    let mut won = ElectionsWon::default();
     for round in 1..=rounds {
         tokio::time::sleep(CALM).await;
         let leader = cluster.leader().await?;
-        let before = Won::count(&cluster, &cluster.others(leader)).await?;
+        let before = ElectionsWon::count(&cluster, &cluster.others(leader)).await?;
         let at = Instant::now();
         let process = &cluster.node(leader);
         match fault {
@@ -101,7 +101,7 @@ async fn measure(fault: Fault, rounds: usize) -> Result<()> {
             Fault::Pause => cluster.pause(leader)?,
         }
         let gap = writers.gap_around(at).await?;
-        let after = Won::count(&cluster, &cluster.others(leader)).await?;
+        let after = ElectionsWon::count(&cluster, &cluster.others(leader)).await?;
         let round_won = after.since(&before);
         println!(
             "<!-- {} {round}: node {leader}, {:.1} ms, {round_won} -->",
@@ -118,7 +118,7 @@ async fn measure(fault: Fault, rounds: usize) -> Result<()> {
             }
         }
         cluster.wait_all_ready().await?;
-        wait_level(&cluster).await?;
+        wait_caught_up(&cluster).await?;
     }
     let acknowledged = writers.stop_and_check(&cluster).await?;
     gaps.sort();
@@ -141,7 +141,7 @@ async fn reset(times: usize) -> Result<()> {
     tokio::time::sleep(CALM).await;
     let leader = cluster.leader().await?;
     let term = term(&cluster, leader).await?;
-    let before = Won::count(&cluster, &cluster.ids()).await?;
+    let before = ElectionsWon::count(&cluster, &cluster.ids()).await?;
     let begun = Instant::now();
     for _ in 0..times {
         for other in cluster.others(leader) {
@@ -152,7 +152,7 @@ async fn reset(times: usize) -> Result<()> {
     }
     let gap = writers.longest_gap(begun);
     tokio::time::sleep(CALM).await;
-    let elections = Won::count(&cluster, &cluster.ids()).await?.since(&before);
+    let elections = ElectionsWon::count(&cluster, &cluster.ids()).await?.since(&before);
     let term_after = self::term(&cluster, leader).await?;
     let acknowledged = writers.stop_and_check(&cluster).await?;
     println!(
@@ -171,9 +171,9 @@ async fn term(cluster: &Cluster, node: u64) -> Result<String> {
 
 /// Elections that nodes have won, by cause.
 #[derive(Debug, Default)]
-struct Won(BTreeMap<&'static str, f64>);
+struct ElectionsWon(BTreeMap<&'static str, f64>);
 
-impl Won {
+impl ElectionsWon {
     async fn count(cluster: &Cluster, nodes: &[u64]) -> Result<Self> {
         let mut won = Self::default();
         for node in nodes {
@@ -197,7 +197,7 @@ impl Won {
     }
 }
 
-impl std::fmt::Display for Won {
+impl std::fmt::Display for ElectionsWon {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let each: Vec<String> = self.0.iter().map(|(cause, count)| format!("{cause} {count}")).collect();
         f.write_str(&each.join(", "))
@@ -209,7 +209,7 @@ fn ms(time: Duration) -> f64 {
 }
 
 /// Waits until all nodes have applied every entry that is in the leader's log now.
-async fn wait_level(cluster: &Cluster) -> Result<()> {
+async fn wait_caught_up(cluster: &Cluster) -> Result<()> {
     let leader = cluster.leader().await?;
     let goal = cluster.metric(leader, "quorate_raft_last_log_index").await?;
     for node in cluster.ids() {

@@ -35,7 +35,7 @@ const READING: Duration = Duration::from_secs(60);
 const READS_EVERY: Duration = Duration::from_secs(5);
 const SENDERS: usize = 4;
 /// The time-out for retention to delete the messages. It is longer than the interval of the leader's checks.
-const FORGETS_WITHIN: Duration = Duration::from_secs(300);
+const RETENTION_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
@@ -48,7 +48,7 @@ async fn main() -> Result<()> {
     );
     let cluster = Cluster::options().start().await?;
     many_rooms(&cluster, rooms.max(BUSY)).await?;
-    forgetful_room(&cluster, total).await?;
+    room_with_retention(&cluster, total).await?;
     reading(&cluster, readers).await
 }
 
@@ -170,7 +170,7 @@ async fn row(cluster: &Cluster, what: &str, call: impl Fn(&str) -> Call) -> Resu
     Ok(())
 }
 
-async fn forgetful_room(cluster: &Cluster, total: usize) -> Result<()> {
+async fn room_with_retention(cluster: &Cluster, total: usize) -> Result<()> {
     let leader = cluster.leader().await?;
     for room in ["forgetful", "fresh"] {
         cluster.create_room(leader, room).await?;
@@ -191,7 +191,7 @@ async fn forgetful_room(cluster: &Cluster, total: usize) -> Result<()> {
     let call = Call::new(Method::PATCH, "/v1/rooms/forgetful").json(&forgets);
     let begun = Instant::now();
     cluster.expect(leader, call, 200).await?;
-    eventually("the room has forgotten", FORGETS_WITHIN, async || {
+    eventually("the room has forgotten", RETENTION_TIMEOUT, async || {
         let room = cluster.send(leader, Call::get("/v1/rooms/forgetful")).await;
         let room = room.ok().and_then(|room| room.json().ok()).unwrap_or_default();
         match room["first_seq"] == room["last_seq"] {

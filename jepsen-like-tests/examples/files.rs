@@ -15,7 +15,7 @@ use quorate_torture::uploads;
 
 const BYTES: usize = 1 << 30;
 const WITHIN: Duration = Duration::from_secs(60);
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
@@ -41,7 +41,7 @@ async fn measure(cluster: &Cluster, what: &str, call: Call, status: u16) -> Resu
     let mut most = before.clone();
     let mut asked = Box::pin(cluster.expect(1, call.timeout(WITHIN), status));
     let answer = loop {
-        if let Ok(answer) = tokio::time::timeout(LOOK_EVERY, &mut asked).await {
+        if let Ok(answer) = tokio::time::timeout(POLL_INTERVAL, &mut asked).await {
             break answer?;
         }
         for (most, now) in most.iter_mut().zip(resident(cluster)?) {

@@ -80,7 +80,7 @@ async fn main() -> Result<()> {
                 of_large / of_small
             ));
         }
-        standing(&large, &texts, bytes).await?;
+        measure_resources(&large, &texts, bytes).await?;
     }
 
     println!(
@@ -267,7 +267,7 @@ async fn text_sizes(cluster: &Cluster) -> Result<()> {
 }
 
 /// Measures memory, disk, restart and catch-up for a filled store.
-async fn standing(store: &Store, texts: &[String], bytes: usize) -> Result<()> {
+async fn measure_resources(store: &Store, texts: &[String], bytes: usize) -> Result<()> {
     let cluster = &store.cluster;
     ensure!(snapshots(cluster).await?, "this build takes no snapshots on demand");
     println!("After a snapshot on every node, and the purge of the log that it covers:\n");
@@ -292,11 +292,11 @@ async fn standing(store: &Store, texts: &[String], bytes: usize) -> Result<()> {
             true => drop(cluster.terminate(follower, SETTLE_TIMEOUT).await?),
             false => cluster.kill(follower).await?,
         }
-        println!("| {how} | {:.2} |", back(cluster, follower).await?.as_secs_f64());
+        println!("| {how} | {:.2} |", time_catch_up(cluster, follower).await?.as_secs_f64());
     }
     cluster.kill(follower).await?;
     fill_more(cluster, texts, store.room(0)).await?;
-    let took = back(cluster, follower).await?;
+    let took = time_catch_up(cluster, follower).await?;
     println!(
         "| after kill -9, with {MISSED} messages missed, until it has them | {:.2} |",
         took.as_secs_f64()
@@ -305,7 +305,7 @@ async fn standing(store: &Store, texts: &[String], bytes: usize) -> Result<()> {
 }
 
 /// Restarts a node, and returns how long it takes to catch up with the leader.
-async fn back(cluster: &Cluster, node: u64) -> Result<Duration> {
+async fn time_catch_up(cluster: &Cluster, node: u64) -> Result<Duration> {
     let position = cluster
         .expect(cluster.leader().await?, Call::get("/v1/rooms?limit=1"), 200)
         .await?

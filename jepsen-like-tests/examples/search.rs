@@ -28,7 +28,7 @@ const ROOMS: usize = 20;
 const BATCH: usize = 1000;
 /// The number of queries of each kind. They are sent one at a time.
 const REQUESTS: usize = 200;
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 #[tokio::main(flavor = "multi_thread", worker_threads = 2)]
 async fn main() -> Result<()> {
@@ -37,7 +37,7 @@ async fn main() -> Result<()> {
         Err(_) => LINES,
     };
     let (lines, source) = lines()?;
-    let texts: Vec<String> = lines.iter().filter_map(|line| said(line)).take(count).collect();
+    let texts: Vec<String> = lines.iter().filter_map(|line| message_text(line)).take(count).collect();
     ensure!(!texts.is_empty(), "there are no messages");
     let cluster = Cluster::options().nodes(1).start().await?;
     let bytes = fill(&cluster, &texts, count).await?;
@@ -53,7 +53,7 @@ async fn main() -> Result<()> {
     );
 
     complete(&cluster).await?;
-    cluster.terminate(1, PATIENCE).await?;
+    cluster.terminate(1, TIMEOUT).await?;
     let dir = cluster.node(1).data().join("search");
     std::fs::remove_dir_all(&dir)?;
     let begun = Instant::now();
@@ -77,7 +77,7 @@ async fn main() -> Result<()> {
 }
 
 /// Returns the text of an IRC log line, without the time and the nick.
-fn said(line: &[u8]) -> Option<String> {
+fn message_text(line: &[u8]) -> Option<String> {
     let line = String::from_utf8_lossy(line);
     let (_, text) = line.split_once("> ")?;
     (!text.is_empty()).then(|| text.to_owned())
@@ -101,7 +101,7 @@ async fn fill(cluster: &Cluster, texts: &[String], count: usize) -> Result<usize
 
 async fn complete(cluster: &Cluster) -> Result<()> {
     // Poll with a query that has no words, so that polling does not slow down indexing.
-    eventually("the index is built", PATIENCE, async || {
+    eventually("the index is built", TIMEOUT, async || {
         search(cluster, "-", "").await.map(drop)
     })
     .await
@@ -129,7 +129,7 @@ async fn queries(cluster: &Cluster, texts: &[String]) -> Result<()> {
     }
     let vocabulary = Vec::from_iter(BTreeSet::from_iter(running.clone()));
     let phrases: Vec<String> = pairs.iter().map(|pair| format!("\"{pair}\"")).collect();
-    let mut dice = ChaCha8Rng::seed_from_u64(1);
+    let mut rng = ChaCha8Rng::seed_from_u64(1);
     println!("| query, for 50 results | p50 ms | p99 ms |\n|---|---|---|");
     for (kind, from, rest) in [
         ("a word of the vocabulary (mostly rare)", &vocabulary, ""),
@@ -141,7 +141,7 @@ async fn queries(cluster: &Cluster, texts: &[String]) -> Result<()> {
     ] {
         let mut times = Vec::new();
         for _ in 0..REQUESTS {
-            let query = from.choose(&mut dice).context("there are no words")?;
+            let query = from.choose(&mut rng).context("there are no words")?;
             times.push(search(cluster, query, rest).await?.0);
         }
         print_row(kind, times);

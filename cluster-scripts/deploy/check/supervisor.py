@@ -37,7 +37,7 @@ class Node:
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(self.command, env=environment, stdout=log, stderr=log)
 
-    def hears(self, *words):
+    def wait_for(self, *words):
         """Waits for a message that contains all of the words."""
         heard = []
         while not (heard and all(word in heard[-1] for word in words)):
@@ -53,7 +53,7 @@ class Node:
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
-        self.hears("STOPPING=1")
+        self.wait_for("STOPPING=1")
         assert self.process.wait(web.TIMEOUT_S) == 0
 
 
@@ -64,18 +64,18 @@ def main(binary, folder):
         for node in nodes[:2]:
             node.start()
             # The first two nodes must report READY=1 without the third, or starting them one by one would block.
-            node.hears("READY=1", "STATUS=not ready: the cluster is not initialised yet")
+            node.wait_for("READY=1", "STATUS=not ready: the cluster is not initialised yet")
         nodes[2].start()
         for node in nodes:
-            node.hears("READY=1", "STATUS=ready")
+            node.wait_for("READY=1", "STATUS=ready")
         follower = next(node for node in nodes if web.Client(node.client_port).ask("GET", "/leader")[0] == 503)
         follower.stop()
         follower.start()
-        follower.hears("READY=1")
+        follower.wait_for("READY=1")
         assert follower.is_ready(), "a restarted node reported READY=1 before it was ready"
         heard = []
         for _ in range(4):
-            follower.hears("WATCHDOG=1")
+            follower.wait_for("WATCHDOG=1")
             heard.append(time.monotonic())
         longest = max(later - earlier for earlier, later in itertools.pairwise(heard))
         for node in nodes:

@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn own_work_is_seen() {
+    fn own_cpu_time_is_counted() {
         let own = [std::process::id()];
         let before = seconds(&own).expect("this process is there");
         let begun = Instant::now();
@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn work_of_children_is_seen_while_they_live_and_afterwards() {
+    fn cpu_time_of_running_and_exited_children_is_counted() {
         let own = [std::process::id()];
         let before = seconds_with_children(&own).expect("this process is there");
         let script = "i=0; while [ $i -lt 9000000 ]; do i=$((i + 1)); done";

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_does_all_that_he_can_unless_the_line_says_less() {
+    fn all_systems_and_workloads_run_unless_flags_select_fewer() {
         let flags = run("").expect("no flag is needed");
         assert_eq!(flags.subjects(), Subject::ALL);
         assert_eq!(flags.works(Subject::Quorate), Work::ALL);
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_meant_is_refused() {
+    fn invalid_arguments_are_refused() {
         for line in [
             "--rounds 0",
             "--duration 0",

@@ -33,7 +33,7 @@ use self::flags::{Cli, Command};
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// The exit code if an acknowledged write was wrong or could not be read back.
-const NOT_TRUE: u8 = 1;
+const READ_BACK_FAILED: u8 = 1;
 /// The exit code if the comparison could not run, for example because a system is not installed.
 const FAILED: u8 = 2;
 /// The exit code after SIGINT or SIGTERM.
@@ -68,7 +68,7 @@ fn compare(flags: flags::Run) -> anyhow::Result<ExitCode> {
     });
     Ok(match ended? {
         Some(true) => ExitCode::SUCCESS,
-        Some(false) => ExitCode::from(NOT_TRUE),
+        Some(false) => ExitCode::from(READ_BACK_FAILED),
         None => {
             eprintln!("compare: interrupted; all servers are stopped; results of finished rounds are in --out");
             ExitCode::from(INTERRUPTED)

@@ -17,7 +17,7 @@ use crate::systems::{Bare, Etcd, How, Nats, Postgres, Program, Quorate, Syncing,
 use crate::work::{VALUE_BYTES, Work};
 
 /// The rough time to start a system, create its rooms and stop it. Used to estimate the length of the run.
-const TURN: Duration = Duration::from_secs(4);
+const START_AND_STOP: Duration = Duration::from_secs(4);
 /// The rough time to read writes back after each workload. Used for the same estimate.
 const READ_BACK: Duration = Duration::from_millis(400);
 
@@ -28,16 +28,16 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let mut turns: Vec<(Subject, Vec<Work>)> = turns.filter(|(_, works)| !works.is_empty()).collect();
     ensure!(!turns.is_empty(), "none of the selected systems supports any of the selected workloads");
     let machine = Machine::look(&flags.dir)?;
-    let cast = Cast::find(flags, &turns).await?;
-    turns.retain(|(subject, _)| cast.programs.contains_key(subject));
-    ensure!(!turns.is_empty(), "{}", cast.left_out.join("; "));
-    cast.left_out.iter().for_each(|line| say(line));
+    let participants = Participants::find(flags, &turns).await?;
+    turns.retain(|(subject, _)| participants.programs.contains_key(subject));
+    ensure!(!turns.is_empty(), "{}", participants.left_out.join("; "));
+    participants.left_out.iter().for_each(|line| say(line));
     if let Some(out) = &flags.out {
         std::fs::create_dir_all(out).with_context(|| format!("failed to create {}", out.display()))?;
     }
     say(&format!("this takes about {} min", minutes(flags, &turns)));
-    let answers = match cast.programs.get(&Subject::Bare) {
-        Some(_) => Some(cast.answers(flags).await?),
+    let answers = match participants.programs.get(&Subject::Bare) {
+        Some(_) => Some(participants.answers(flags).await?),
         None => None,
     };
     let how = How {
@@ -50,7 +50,7 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
     let mut done = 0;
     loop {
         for (subject, works) in in_turn(&turns, done) {
-            let mut system = cast.start(*subject, flags, answers.as_ref()).await?;
+            let mut system = participants.start(*subject, flags, answers.as_ref()).await?;
             for work in works {
                 let sample = system.work(*work, &how).await;
                 let sample = sample.with_context(|| format!("{}: {}", subject.title(), work.title()))?;
@@ -66,8 +66,8 @@ pub(crate) async fn run(flags: &Run) -> Result<bool> {
             &machine,
             machine::load()?,
             flags.commit.clone(),
-            &cast.versions,
-            &cast.left_out,
+            &participants.versions,
+            &participants.left_out,
             settings(flags, done),
             &figures,
         );
@@ -89,7 +89,7 @@ fn in_turn<T>(turns: &[T], round: u64) -> impl Iterator<Item = &T> {
 
 fn minutes(flags: &Run, turns: &[(Subject, Vec<Work>)]) -> u64 {
     let works: u32 = turns.iter().map(|(_, works)| works.len() as u32).sum();
-    let round = (flags.warm_up + flags.duration + READ_BACK) * works + TURN * turns.len() as u32;
+    let round = (flags.warm_up + flags.duration + READ_BACK) * works + START_AND_STOP * turns.len() as u32;
     (round.as_secs() * flags.rounds).div_ceil(60)
 }
 
@@ -136,7 +136,7 @@ fn say(what: &str) {
 }
 
 /// The programs and versions of the systems that take part.
-struct Cast {
+struct Participants {
     programs: BTreeMap<Subject, Program>,
     versions: BTreeMap<Subject, String>,
     /// One line for each selected system that cannot take part, with the reason.
@@ -144,7 +144,7 @@ struct Cast {
     quorate: PathBuf,
 }
 
-impl Cast {
+impl Participants {
     /// # Errors
     /// If a selected system is not installed.
     async fn find(flags: &Run, turns: &[(Subject, Vec<Work>)]) -> Result<Self> {
@@ -248,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn turns_move_on_by_one_each_round() {
+    fn the_order_rotates_by_one_each_round() {
         let turn = |round| in_turn(&["a", "b", "c"], round).copied().collect::<String>();
         assert_eq!([turn(0), turn(1), turn(2), turn(3)], ["abc", "bca", "cab", "abc"]);
     }

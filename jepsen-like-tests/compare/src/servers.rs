@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_program_is_found_or_it_is_said_how_to_get_it() {
+    fn a_missing_program_gives_an_installation_hint() {
         assert!(find(None, "sh").expect("every system has it").is_file());
         let missing = find(None, "no-such-program-here")
             .expect_err("there is none")
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_tells_his_version_in_another_way() {
+    fn the_version_is_found_in_each_output_format() {
         for (said, version) in [
             ("quorate 0.1.0\n", Some("0.1.0")),
             ("etcd Version: 3.4.23\nGit SHA: 1\n", Some("3.4.23")),
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_server_that_ends_is_told_with_its_words_and_its_directory_goes() {
+    async fn an_exited_server_is_reported_with_its_log_and_its_directory_is_deleted() {
         let dir = tempfile::tempdir().expect("a directory");
         let mut servers = Servers::new("test", dir.path()).expect("a directory in it");
         let sh = find(None, "sh").expect("every system has it");
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_program_is_run_to_its_end_and_a_bad_end_is_told() {
+    async fn run_waits_for_the_program_and_reports_a_failure() {
         let dir = tempfile::tempdir().expect("a directory");
         let mut servers = Servers::new("test", dir.path()).expect("a directory in it");
         let sh = find(None, "sh").expect("every system has it");
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_server_that_is_asked_to_end_can_end_its_children() {
+    async fn a_server_can_handle_its_end_signal_before_it_is_killed() {
         let dir = tempfile::tempdir().expect("a directory");
         let servers = Servers::new("test", dir.path()).expect("a directory in it");
         let mut servers = servers.ended_by(Signal::SIGTERM);

@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_system_that_did_nothing_there_is_no_ratio() {
+    fn a_rate_of_zero_gives_no_ratio() {
         let mut figures = Figures::default();
         figures.add(Subject::Quorate, Work::Write64, sample(1_000.0, 1.0, 1.0));
         figures.add(Subject::Etcd, Work::Write64, sample(0.0, 0.0, 0.0));

@@ -180,7 +180,7 @@ fn postgresql_leaves_nothing_behind_whenever_it_is_interrupted() {
 }
 
 #[test]
-fn what_an_old_server_cannot_do_is_left_out_and_the_rest_is_done() {
+fn an_old_nats_server_is_left_out_and_the_other_systems_run() {
     let (dir, out) = (dir(), dir());
     let old = out.path().join("nats-server");
     std::fs::write(&old, "#!/bin/sh\necho nats-server: v2.9.10\n").expect("it can be written");
@@ -206,7 +206,7 @@ fn what_an_old_server_cannot_do_is_left_out_and_the_rest_is_done() {
 }
 
 #[test]
-fn what_cannot_be_done_is_said_before_anything_is_started() {
+fn setup_errors_are_reported_before_any_server_starts() {
     let dir = dir();
     for (line, words) in [
         ("--only etcd --etcd /no/such/etcd", "/no/such/etcd"),

@@ -19,7 +19,7 @@ use crate::work::PAGE;
 const AT_ONCE: usize = 16;
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 /// Headers that every HTTP server sets itself, and that are therefore not copied.
-const SERVERS_OWN: [HeaderName; 4] = [
+const SET_BY_SERVER: [HeaderName; 4] = [
     header::CONTENT_LENGTH,
     header::DATE,
     header::CONNECTION,
@@ -132,7 +132,7 @@ impl Ready {
 }
 
 fn kept(headers: &HeaderMap) -> Vec<(String, String)> {
-    let kept = headers.iter().filter(|(name, _)| !SERVERS_OWN.contains(name));
+    let kept = headers.iter().filter(|(name, _)| !SET_BY_SERVER.contains(name));
     kept.map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()))
         .collect()
 }

@@ -14,19 +14,19 @@ use tokio::sync::{mpsc, oneshot};
 const QUEUE: usize = 4096;
 
 pub(super) struct Journal {
-    orders: mpsc::Sender<Order>,
-    written: Arc<Written>,
+    orders: mpsc::Sender<Append>,
+    written: Arc<Synced>,
 }
 
 #[derive(Debug)]
-struct Order {
+struct Append {
     room: String,
     text: String,
     placed: oneshot::Sender<u64>,
 }
 
 /// The synced messages and their index, for reading.
-struct Written {
+struct Synced {
     file: File,
     first_seq: u64,
     /// For each room, the offset and length of each text, in seq order. The lock is held for one batch or one look-up,
@@ -39,7 +39,7 @@ impl Journal {
     pub(super) fn open(path: &Path, first_seq: u64) -> Result<Self> {
         let file = OpenOptions::new().read(true).append(true).create_new(true).open(path);
         let file = file.with_context(|| format!("failed to create {}", path.display()))?;
-        let written = Arc::new(Written {
+        let written = Arc::new(Synced {
             file,
             first_seq,
             rooms: Mutex::default(),
@@ -55,7 +55,7 @@ impl Journal {
     /// Appends a message, and returns its seq once it is synced.
     pub(super) async fn append(&self, room: String, text: String) -> u64 {
         let (placed, seq) = oneshot::channel();
-        let order = Order { room, text, placed };
+        let order = Append { room, text, placed };
         // The writer thread runs until the process exits.
         self.orders.send(order).await.expect("the writer is running");
         seq.await.expect("the writer answers each order")
@@ -78,7 +78,7 @@ impl Journal {
 }
 
 /// Writes and syncs batches of messages. Exits the process if the disk fails, so that nothing more is acknowledged.
-fn write(written: &Written, mut orders: mpsc::Receiver<Order>) {
+fn write(written: &Synced, mut orders: mpsc::Receiver<Append>) {
     let mut bytes = Vec::new();
     let mut batch = Vec::new();
     let mut end = 0;
@@ -88,7 +88,7 @@ fn write(written: &Written, mut orders: mpsc::Receiver<Order>) {
             batch.push(next);
         }
         let mut places = Vec::with_capacity(batch.len());
-        for Order { room, text, .. } in &batch {
+        for Append { room, text, .. } in &batch {
             // Store both lengths, the room and the text, so that the file could be read without the index.
             bytes.extend((room.len() as u32).to_le_bytes());
             bytes.extend((text.len() as u32).to_le_bytes());
@@ -106,7 +106,7 @@ fn write(written: &Written, mut orders: mpsc::Receiver<Order>) {
         end += bytes.len() as u64;
         bytes.clear();
         let mut rooms = written.rooms.lock().expect("no holder of this lock panics");
-        for (Order { room, placed, .. }, place) in batch.drain(..).zip(places) {
+        for (Append { room, placed, .. }, place) in batch.drain(..).zip(places) {
             let texts = rooms.entry(room).or_default();
             texts.push(place);
             // The sender may have stopped waiting.
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn each_room_counts_for_itself_and_what_was_placed_is_read() {
+    async fn each_room_has_its_own_seqs_and_appended_messages_can_be_read() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("journal");
         let journal = Journal::open(&path, 11).expect("a file");

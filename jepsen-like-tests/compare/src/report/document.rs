@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_stands_apart_from_what_is_before_it() {
+    fn a_blank_line_precedes_a_table() {
         let mut document = Document::default();
         document.paragraph("Before.".into());
         document.table(

@@ -49,11 +49,11 @@ pub(super) async fn put(channel: &Channel, put: &Put) -> Result<(), Status> {
 
 /// Returns the values in the range, in key order.
 pub(super) async fn range(channel: &Channel, range: &Range) -> Result<Vec<Bytes>, Status> {
-    values(call(channel, RANGE, range.encode()).await?).ok_or_else(|| foreign(RANGE))
+    values(call(channel, RANGE, range.encode()).await?).ok_or_else(|| malformed(RANGE))
 }
 
 pub(super) async fn standing(channel: &Channel) -> Result<Standing, Status> {
-    Standing::decode(call(channel, STATUS, Bytes::new()).await?).ok_or_else(|| foreign(STATUS))
+    Standing::decode(call(channel, STATUS, Bytes::new()).await?).ok_or_else(|| malformed(STATUS))
 }
 
 pub(super) async fn grant_lease(channel: &Channel, lease: u64, ttl_s: u64) -> Result<(), Status> {
@@ -70,7 +70,7 @@ pub(super) async fn lock(channel: &Channel, name: &[u8], lease: u64) -> Result<B
     put_number(&mut request, 2, lease);
     let mut answer = call(channel, LOCK, request.freeze()).await?;
     loop {
-        if let (2, Field::Bytes(key)) = field(&mut answer).ok_or_else(|| foreign(LOCK))? {
+        if let (2, Field::Bytes(key)) = field(&mut answer).ok_or_else(|| malformed(LOCK))? {
             return Ok(key);
         }
     }
@@ -82,7 +82,7 @@ pub(super) async fn unlock(channel: &Channel, key: &[u8]) -> Result<(), Status> 
     call(channel, UNLOCK, request.freeze()).await.map(drop)
 }
 
-fn foreign(path: &str) -> Status {
+fn malformed(path: &str) -> Status {
     Status::data_loss(format!("the response to {path} is malformed"))
 }
 
@@ -92,14 +92,14 @@ async fn call(channel: &Channel, path: &'static str, request: Bytes) -> Result<B
         .await
         .map_err(|error| Status::unavailable(error.to_string()))?;
     let path = PathAndQuery::from_static(path);
-    Ok(grpc.unary(Request::new(request), path, Plain).await?.into_inner())
+    Ok(grpc.unary(Request::new(request), path, RawCodec).await?.into_inner())
 }
 
 /// A codec that passes bytes through unchanged. The caller encodes and decodes the messages.
 #[derive(Debug, Default, Clone, Copy)]
-struct Plain;
+struct RawCodec;
 
-impl Codec for Plain {
+impl Codec for RawCodec {
     type Encode = Bytes;
     type Decode = Bytes;
     type Encoder = Self;
@@ -114,7 +114,7 @@ impl Codec for Plain {
     }
 }
 
-impl Encoder for Plain {
+impl Encoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -124,7 +124,7 @@ impl Encoder for Plain {
     }
 }
 
-impl Decoder for Plain {
+impl Decoder for RawCodec {
     type Item = Bytes;
     type Error = Status;
 
@@ -255,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn requests_are_those_of_etcd() {
+    fn requests_are_encoded_as_etcd_expects() {
         let put = Put {
             key: "k".into(),
             value: vec![b'v'; 300].into(),
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_read_and_what_is_none_is_told_from_them() {
+    fn valid_responses_are_decoded_and_malformed_ones_are_refused() {
         // A header (cluster 1, member 7, revision 3), a pair (key, revisions, version, value), a pair without a value,
         // and the fields `more` and `count`.
         let answer = b"\x0a\x06\x08\x01\x10\x07\x18\x03\x12\x0c\x0a\x01k\x10\x02\x18\x02\x20\x01\x2a\x01v\x12\x03\x0a\x01l\x18\x01\x20\x02";

@@ -435,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn root_starts_it_as_somebody_else_and_others_as_themselves() {
+    fn only_root_switches_to_another_user() {
         let starter = |user| Starter {
             folder: "/var/tmp/a".into(),
             setpriv: Some("/bin/setpriv".into()),
