@@ -273,7 +273,7 @@ async fn ordinary_and_unknown_users_cannot_administer_the_cluster() {
         .await
         .problem(401, "unauthenticated");
     let detail = problem["detail"].as_str().unwrap();
-    assert!(detail.contains("leave the header"), "{detail}");
+    assert!(detail.contains("omit the X-Quorate-User header"), "{detail}");
     for path in ["/v1/rooms/hall", "/v1/rooms/hall/stream"] {
         let problem = node
             .ask("GET", path, &user("root"))

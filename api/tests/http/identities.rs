@@ -145,10 +145,10 @@ async fn invalid_and_foreign_tokens_are_refused() {
         head.split_once('.').unwrap().1
     );
     for (jwt, why) in [
-        (good.clone(), "nobody here has this identity"),
+        (good.clone(), "no user is linked to its identity"),
         (changed("exp", json!(now_s() - 60)), "expired"),
         (changed("nbf", json!(now_s() + 600)), "not valid yet"),
-        (changed("aud", json!("elsewhere")), "somebody else"),
+        (changed("aud", json!("elsewhere")), "different audience"),
         (changed("iss", json!("evil")), "no such issuer"),
         (changed("sub", json!("")), "subject"),
         (without("exp"), "no `exp`"),
@@ -161,9 +161,9 @@ async fn invalid_and_foreign_tokens_are_refused() {
         ),
         (sign(&claims("ada"), JwtAlgorithm::HS512, SECRET), "do not allow"),
         (format!("{head}.{signature}"), "signature"),
-        (none, "no JSON Web Token"),
-        ("a.b.c".to_owned(), "no JSON Web Token"),
-        ("hello".to_owned(), "no JSON Web Token"),
+        (none, "not a valid JSON Web Token"),
+        ("a.b.c".to_owned(), "not a valid JSON Web Token"),
+        ("hello".to_owned(), "not a valid JSON Web Token"),
     ] {
         let refused = sign_in(&node, &jwt).await;
         let problem = refused.problem(401, "unauthenticated");

@@ -246,7 +246,7 @@ async fn a_slow_body_is_a_408_before_the_total_time_out() {
     })
     .await;
     let problem = reply.problem(408, "bad_request");
-    assert_eq!(problem["detail"], "the body came too slowly");
+    assert_eq!(problem["detail"], "the request body arrived too slowly");
 }
 
 #[tokio::test]
