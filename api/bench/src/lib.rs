@@ -1,16 +1,15 @@
-//! A load generator, and what of Quorate it can drive.
+//! A load generator, with workloads for Quorate.
 //!
-//! [`run`] drives anything that is a [`Target`], in one of two ways. In the closed loop each of N clients has
-//! one request under way and sends the next when it is answered: that is how users of a pool behave, and it
-//! shows what a system can carry. In the open loop requests are due at a constant rate, whatever becomes of
-//! the earlier ones, and a request's time counts from the moment at which it was due: a stall then shows in
-//! the percentiles with all who would have come meanwhile, and does not hide because nobody was sent (the
-//! mistake known as coordinated omission).
+//! [`run`] drives any [`Target`] in one of two ways. In the closed loop, each of N clients has one request in flight
+//! and sends the next when it gets the response. Users of a connection pool behave like this, and it shows the maximum
+//! throughput. In the open loop, requests are due at a constant rate regardless of earlier ones, and latency counts
+//! from the moment at which a request was due. The percentiles then include every request that would have arrived
+//! during a stall. Leaving those out is the mistake known as coordinated omission.
 //!
-//! What is acknowledged is sampled and read back afterwards; an answer that does not hold is an error of the
-//! run, however fast it was.
+//! A sample of the acknowledged operations is read back afterwards. If one is missing or wrong, the run fails, however
+//! fast it was.
 //!
-//! This crate knows HTTP, the wire types of `quorate-client`, and no server. Start reading at [`target`], then
+//! This crate uses HTTP and the wire types of `quorate-client`, and no server code. Start reading at [`target`], then
 //! `run.rs`; [`quorate`] has the workloads of `quorate bench`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]

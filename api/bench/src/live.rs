@@ -1,8 +1,8 @@
-//! What whoever waits for the end of a run is shown meanwhile.
+//! Counters for showing the progress of a run.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counts everything, the warm-up too: it only says that something goes on.
+/// Progress counters. They include the warm-up, so they are not a measurement.
 #[derive(Debug, Default)]
 pub struct Live {
     units: AtomicU64,
@@ -18,7 +18,7 @@ impl Live {
         self.failed.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// What was done until now.
+    /// Returns the number of units (such as messages) completed so far.
     pub fn units(&self) -> u64 {
         self.units.load(Ordering::Relaxed)
     }

@@ -1,31 +1,31 @@
-//! How hard, and for how long.
+//! The load and duration of a run.
 
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-/// Clients, or operations in flight: each is a task and, over HTTP/1.1, a connection.
+/// The maximum number of clients or operations in flight. Each needs a task and, over HTTP/1.1, a connection.
 pub const CLIENTS_MAX: usize = 20_000;
-/// Operations a second. Beyond it the generator itself is what is measured.
+/// The maximum rate, in operations per second. A higher rate would measure the generator itself.
 pub const RATE_MAX: f64 = 1_000_000.0;
-/// Of warm-up and measurement each. Histograms and counters would hold for longer; nobody would wait.
+/// The maximum length of the warm-up and of the measurement. It is a sanity limit, not one of the histograms or
+/// counters.
 pub const DURATION_MAX: Duration = Duration::from_secs(24 * 3600);
-/// Receipts that are kept for reading back.
+/// The maximum number of receipts kept for reading back.
 pub const SAMPLE_MAX: usize = 1_000_000;
 
-/// Who asks when.
+/// How operations are scheduled.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Load {
-    /// So many clients, each with one operation at a time.
+    /// A fixed number of clients, each with one operation at a time.
     Closed { clients: usize },
-    /// So many operations a second are due, at equal distances. At most `in_flight` are under way: what is
-    /// due beyond that starts late, its time counting from when it was due; what has not started by the end is
-    /// counted and told.
+    /// Operations are due at a constant rate, and at most `in_flight` run at once. Further operations start late, and
+    /// their latency counts from when they were due. Those that have not started by the end are counted and reported.
     Open { per_second: f64, in_flight: usize },
 }
 
 impl Load {
-    /// How many operations can be under way at once.
+    /// Returns the maximum number of operations in flight.
     pub fn clients(&self) -> usize {
         match *self {
             Load::Closed { clients } => clients,
@@ -37,36 +37,36 @@ impl Load {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Plan {
     pub load: Load,
-    /// Load as later, and nothing of it is counted.
+    /// The time under full load before the measurement starts.
     pub warm_up: Duration,
     pub duration: Duration,
-    /// An operation without an answer for so long is dropped, and counted as `no_answer`.
+    /// The time-out of an operation. After it, the operation is dropped and counted as `no_answer`.
     pub answer_within: Duration,
-    /// So many of what is acknowledged are kept, each with the same chance, and read back.
+    /// The number of acknowledged operations to read back, chosen uniformly at random.
     pub sample: usize,
 }
 
 impl Plan {
     /// # Errors
-    /// For a plan that cannot be meant; the words are for whoever made it.
+    /// Fails if a value is out of range. The message is meant for the user.
     pub fn check(&self) -> Result<()> {
         let clients = self.load.clients();
         ensure!(
             (1..=CLIENTS_MAX).contains(&clients),
-            "clients, or operations in flight: from 1 to {CLIENTS_MAX}"
+            "the number of clients or operations in flight must be from 1 to {CLIENTS_MAX}"
         );
         if let Load::Open { per_second, .. } = self.load {
             ensure!(
                 per_second > 0.0 && per_second <= RATE_MAX,
-                "the rate: more than 0, and at most {RATE_MAX} a second"
+                "the rate must be more than 0 and at most {RATE_MAX} per second"
             );
         }
         ensure!(
             self.warm_up <= DURATION_MAX && !self.duration.is_zero() && self.duration <= DURATION_MAX,
-            "the duration: from 1 ms to a day, and the warm-up at most a day"
+            "the duration must be from 1 ms to a day, and the warm-up at most a day"
         );
-        ensure!(!self.answer_within.is_zero(), "the time for an answer is zero");
-        ensure!(self.sample <= SAMPLE_MAX, "at most {SAMPLE_MAX} receipts are kept");
+        ensure!(!self.answer_within.is_zero(), "the request time-out must not be zero");
+        ensure!(self.sample <= SAMPLE_MAX, "the sample size must be at most {SAMPLE_MAX}");
         Ok(())
     }
 }

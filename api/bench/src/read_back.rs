@@ -1,4 +1,4 @@
-//! After the load: is what was acknowledged so?
+//! Checks after a run that the acknowledged operations really took effect.
 
 use futures::StreamExt;
 use serde::{Deserialize, Serialize};
@@ -6,19 +6,19 @@ use serde::{Deserialize, Serialize};
 use crate::tally::WRONG_TOLD_MAX;
 use crate::target::{Target, Unheld};
 
-/// Asked at once: the load is over, and this is no measurement.
+/// The number of concurrent checks. They run after the load and are not measured.
 const AT_ONCE: usize = 16;
 
-/// What became of the sample.
+/// The result of reading back the sample.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadBack {
     pub asked: u64,
     pub held: u64,
-    /// Acknowledged, and not so; with the wrong answers of the run itself.
+    /// The number of acknowledged operations that were missing or wrong, plus the wrong responses during the run.
     pub lies: u64,
-    /// Could not be asked. They are no lies, and no proof either.
+    /// The number of operations that could not be read back, so are neither confirmed nor disproved.
     pub unread: u64,
-    /// The first few of what did not hold, in words.
+    /// Descriptions of the first few failures.
     pub told: Vec<String>,
 }
 
@@ -27,7 +27,7 @@ impl ReadBack {
         self.lies == 0 && self.unread == 0
     }
 
-    /// Adds what came of another run.
+    /// Adds the results of another run.
     pub fn add(&mut self, other: &ReadBack) {
         self.asked += other.asked;
         self.held += other.held;
@@ -35,7 +35,7 @@ impl ReadBack {
         self.add_lies(other.lies, other.told.clone());
     }
 
-    /// Adds what is known to be wrong from elsewhere.
+    /// Adds wrong results that another check has found.
     pub fn add_lies(&mut self, count: u64, told: Vec<String>) {
         self.lies += count;
         for what in told {

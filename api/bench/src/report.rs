@@ -1,4 +1,4 @@
-//! What a run came to, for people and for programs.
+//! The results of a run, as text and as JSON.
 
 use std::collections::BTreeMap;
 
@@ -11,20 +11,20 @@ use crate::times::Percentiles;
 
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Report {
-    /// How many could be under way at once.
+    /// The maximum number of operations in flight.
     pub clients: usize,
     pub seconds: f64,
-    /// Ended within the measured time.
+    /// The number of operations that succeeded during the measurement.
     pub operations: u64,
     pub operations_per_second: f64,
-    /// What they count for, such as messages.
+    /// The units that those operations processed, such as messages.
     pub units: u64,
     pub units_per_second: f64,
-    /// Of each kind of operation: the times of those that began within the measured time.
+    /// For each kind of operation, the latencies of those that started during the measurement.
     pub times: Vec<KindTimes>,
-    /// Operations that failed, by the code of the API or of the connection.
+    /// The number of failed operations, by API or connection error code.
     pub errors: BTreeMap<String, u64>,
-    /// Absent in the closed loop.
+    /// `None` for a closed loop.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub open_loop: Option<OpenLoop>,
     pub read_back: ReadBack,
@@ -40,10 +40,10 @@ pub struct KindTimes {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize)]
 pub struct OpenLoop {
     pub per_second_due: f64,
-    /// Started more than 10 ms after they were due, because too many were under way or the machine was busy.
-    /// Their times count from when they were due.
+    /// The number of operations that started more than 10 ms late, because too many were in flight or the machine was
+    /// busy. Their latencies count from when they were due.
     pub late_starts: u64,
-    /// Of the whole load: were due, and had not started when it ended. No percentile knows of them.
+    /// The number of operations, including the warm-up, that were due but never started. They are in no percentile.
     pub not_started: u64,
 }
 
@@ -78,7 +78,7 @@ impl Report {
         self.errors.values().sum()
     }
 
-    /// A row for each kind of operation under [`HEADER`].
+    /// Returns a table row for each kind of operation, with the columns of [`HEADER`].
     pub fn rows(&self) -> Vec<Vec<String>> {
         let row = |times: &KindTimes| {
             let figures = &times.percentiles;
@@ -102,7 +102,7 @@ impl Report {
         self.times.iter().map(row).collect()
     }
 
-    /// What stands below the table, a line each.
+    /// Returns the lines to print below the table.
     pub fn remarks(&self, units: &str) -> Vec<String> {
         let mut lines = Vec::new();
         if self.units != self.operations {
@@ -133,10 +133,10 @@ impl Report {
     }
 }
 
-/// Of [`Report::rows`].
+/// The column titles for [`Report::rows`].
 pub const HEADER: [&str; 9] = ["", "count", "per s", "mean ms", "p50", "p90", "p99", "p99.9", "max"];
 
-/// For settings: the loop of a plan in words.
+/// Describes a load in words, for printing the settings of a run.
 pub fn describe(load: &Load) -> String {
     match load {
         Load::Closed { clients } => format!("closed loop, {clients} clients"),

@@ -1,4 +1,4 @@
-//! The two loops, and a run from its warm-up to what was read back.
+//! Performs a run: the warm-up, the closed or open loop, and the read-back.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -14,14 +14,14 @@ use crate::report::{OpenLoop, Report};
 use crate::tally::{NO_ANSWER, Tally, Window};
 use crate::target::{Call, Fault, Target};
 
-/// Closed loop: a client whose operation failed waits so long, or a node that refuses connections would be
-/// asked some 100,000 times a second, and the machine had nothing left for those that answer.
+/// In the closed loop, the pause after a failed operation. Without it, a node that refuses connections would be tried
+/// about 100,000 times a second, leaving no CPU for the healthy nodes.
 const PAUSE_AFTER_FAULT: Duration = Duration::from_millis(10);
 
-/// Drives the target by the plan, and reads back a sample of what it acknowledged.
+/// Drives the target according to the plan, then reads back a sample of the acknowledged operations.
 ///
 /// # Panics
-/// If the plan is not one that [`Plan::check`] accepts, or a call of the target panics.
+/// If [`Plan::check`] rejects the plan, or a call to the target panics.
 pub async fn run<T: Target>(target: Arc<T>, plan: Plan, live: Arc<Live>) -> Report {
     plan.check().expect("the plan was checked");
     let start = Instant::now();
@@ -50,7 +50,7 @@ pub async fn run<T: Target>(target: Arc<T>, plan: Plan, live: Arc<Live>) -> Repo
             }
         });
     }
-    // Each ends by itself: at the end of the window, or `answer_within` later at most.
+    // Each client stops by itself, at most `answer_within` after the end of the window.
     clients.join_all().await;
     let work = Arc::into_inner(work).expect("all clients have ended");
     work.report().await
@@ -62,9 +62,9 @@ struct Work<T: Target> {
     live: Arc<Live>,
     start: Instant,
     end: Instant,
-    /// Held for one record, never across an await.
+    /// Locked only briefly, never across an await.
     tally: Mutex<Tally<T::Receipt>>,
-    /// Open loop: the next operation to start, and how many have.
+    /// In the open loop, the number of the next operation to start.
     next: AtomicU64,
     started: AtomicU64,
 }
@@ -83,7 +83,8 @@ impl<T: Target> Work<T> {
         }
     }
 
-    /// Takes whichever operation is due next. All others being under way, it may be overdue.
+    /// Runs one open-loop client, which repeatedly takes the next operation. It may be overdue if all clients were
+    /// busy.
     async fn open(&self, client: usize, per_second: f64) {
         loop {
             let number = self.next.fetch_add(1, Ordering::Relaxed);
@@ -93,7 +94,7 @@ impl<T: Target> Work<T> {
             }
             sleep_until(due).await;
             let now = Instant::now();
-            // What is due now and has not started will not be: `report` counts it.
+            // The run is over, so this operation never starts. `report` counts it as not started.
             if now >= self.end {
                 return;
             }
@@ -103,7 +104,7 @@ impl<T: Target> Work<T> {
         }
     }
 
-    /// Returns whether it was answered well.
+    /// Performs and records one operation. Returns whether it succeeded.
     async fn perform(&self, call: Call, since: Instant, begun: Instant) -> bool {
         let answer = timeout_at(begun + self.plan.answer_within, self.target.perform(call)).await;
         let ending = answer.unwrap_or_else(|_| Err(Fault::code(NO_ANSWER)));
@@ -141,15 +142,15 @@ impl<T: Target> Work<T> {
     }
 }
 
-/// When operation `number` is due after the start of the load.
+/// Returns the time from the start of the load until operation `number` is due.
 fn due_after(number: u64, per_second: f64) -> Duration {
     Duration::from_secs_f64(number as f64 / per_second)
 }
 
-/// How many operations are due before `time`.
+/// Returns the number of operations that are due before `time`.
 fn due_until(time: Duration, per_second: f64) -> u64 {
     let mut count = (time.as_secs_f64() * per_second).ceil() as u64;
-    // The same rounding as that of `due_after`, which decides.
+    // Correct the estimate so that it agrees with the rounding of `due_after`.
     while due_after(count, per_second) < time {
         count += 1;
     }

@@ -1,6 +1,6 @@
-//! A sample of what was acknowledged, in which everything has the same chance to be (Vitter's algorithm R).
+//! A uniform random sample of the acknowledged operations (reservoir sampling, Vitter's algorithm R).
 
-/// At most `size` of all that were offered.
+/// Holds at most `size` of the offered receipts.
 #[derive(Debug)]
 pub(crate) struct Sample<R> {
     kept: Vec<R>,
@@ -46,7 +46,7 @@ mod tests {
         }
         let kept = sample.into_kept();
         assert_eq!(kept.len(), 100);
-        // The chance that one half has none of them is 2^-99.
+        // The chance that the sample misses one half entirely is 2^-99.
         assert!(kept.iter().any(|number| *number < 50_000) && kept.iter().any(|number| *number >= 50_000));
     }
 

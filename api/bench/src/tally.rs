@@ -1,4 +1,4 @@
-//! What is counted while a run goes on.
+//! The counters and histograms of a run.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,19 +10,19 @@ use crate::sample::Sample;
 use crate::target::{Done, Fault};
 use crate::times::Times;
 
-/// Beyond so many different codes the rest are one, `other`: a server that makes codes up must not fill memory.
+/// The maximum number of distinct error codes. Further codes count as `other`, so a server cannot exhaust memory.
 const CODES_MAX: usize = 100;
-/// So many wrong answers are told in words; all are counted.
+/// The maximum number of wrong responses that are described. All of them are counted.
 pub(crate) const WRONG_TOLD_MAX: usize = 10;
-/// The code under which wrong answers stand among the errors.
+/// The error code for a wrong response.
 pub(crate) const WRONG: &str = "wrong_answer";
-/// The code of an operation that was not answered in time.
+/// The error code for an operation that timed out.
 pub(crate) const NO_ANSWER: &str = "no_answer";
-/// In the open loop, an operation that starts so much after it was due started late. The timers have
-/// milliseconds, and a busy machine needs some more.
+/// In the open loop, the delay above which a start counts as late. It allows for the timers' millisecond resolution and
+/// for a busy machine.
 pub(crate) const LATE_AFTER: Duration = Duration::from_millis(10);
 
-/// From when to when it is measured.
+/// The measurement period.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Window {
     pub(crate) begin: Instant,
@@ -38,19 +38,19 @@ impl Window {
 #[derive(Debug)]
 pub(crate) struct Tally<R> {
     window: Window,
-    /// Of each kind: those that began in the window.
+    /// For each kind, the latencies of the operations that started in the window.
     pub(crate) times: Vec<Times>,
-    /// Ended within the window, whenever they began: as many are under way when it opens as when it closes, so
-    /// this is what gives the rate.
+    /// The number of operations that succeeded in the window, whenever they started. This gives the true rate, because
+    /// as many are in flight at the start of the window as at its end.
     pub(crate) operations: u64,
     pub(crate) units: u64,
-    /// Those that began in the window.
+    /// The errors of the operations that started in the window, by code.
     pub(crate) errors: BTreeMap<Cow<'static, str>, u64>,
-    /// Of the whole run, warm-up included: a lie is a lie.
+    /// Descriptions of wrong responses. These include the warm-up, because any wrong response fails the run.
     pub(crate) wrong: Vec<String>,
     pub(crate) wrong_count: u64,
     pub(crate) sample: Sample<R>,
-    /// Open loop, of the window.
+    /// In the open loop, the number of late starts in the window.
     pub(crate) late: u64,
 }
 
@@ -69,7 +69,7 @@ impl<R> Tally<R> {
         }
     }
 
-    /// An operation that was to begin at `since` and has ended at `until`.
+    /// Records an operation that was due at `since` and ended at `until`.
     pub(crate) fn ended(&mut self, since: Instant, until: Instant, ending: Result<Done<R>, Fault>) {
         let counts = self.window.has(since);
         match ending {
@@ -99,7 +99,7 @@ impl<R> Tally<R> {
         }
     }
 
-    /// Open loop: an operation that was due at `due` starts now.
+    /// Records that an open-loop operation, due at `due`, starts at `now`.
     pub(crate) fn started(&mut self, due: Instant, now: Instant) {
         if self.window.has(due) && now.saturating_duration_since(due) > LATE_AFTER {
             self.late += 1;

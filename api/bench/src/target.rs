@@ -1,48 +1,49 @@
-//! What is driven: anything that can be asked, and can be asked afterwards whether its answer held.
+//! The interface to a system under load: performing operations and verifying them afterwards.
 
 use std::borrow::Cow;
 use std::time::Duration;
 
-/// The system under load. The generator shares the machine with it, so what can be prepared is prepared
-/// before, and a call does no more than it must.
+/// The system under load. The generator shares the machine with it, so implementations should prepare as much as
+/// possible in advance and keep each call cheap.
 pub trait Target: Send + Sync + 'static {
-    /// What an acknowledgement promised, enough to find it again.
+    /// The data needed to find and verify an acknowledged operation later.
     type Receipt: Send + Sync + 'static;
 
-    /// The kinds of operations, each with percentiles of its own; [`Done::kind`] points into it.
+    /// Returns the names of the kinds of operation, each with its own percentiles. [`Done::kind`] is an index into
+    /// them.
     fn kinds(&self) -> &'static [&'static str];
 
-    /// One operation, to its answer. The generator bounds its time and drops it then.
+    /// Performs one operation and waits for the response. The generator drops the future on time-out.
     fn perform(&self, call: Call) -> impl Future<Output = Result<Done<Self::Receipt>, Fault>> + Send;
 
-    /// Asks whether what was acknowledged is so.
+    /// Checks that an acknowledged operation really took effect.
     fn read_back(&self, receipt: &Self::Receipt) -> impl Future<Output = Result<(), Unheld>> + Send;
 }
 
-/// Which operation of the run.
+/// The identity of one operation in a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Call {
-    /// Who asks, counted from 0. In the open loop: which of those that may be in flight.
+    /// The client's index, from 0. In the open loop, the index of the in-flight slot.
     pub client: usize,
-    /// No two operations of a run have the same.
+    /// A number that is unique within the run.
     pub number: u64,
 }
 
-/// An operation that was answered well.
+/// A successful operation.
 #[derive(Debug)]
 pub struct Done<R> {
-    /// Which of [`Target::kinds`].
+    /// An index into [`Target::kinds`].
     pub kind: usize,
-    /// What the operation counts for: a batch of 100 messages for 100.
+    /// The number of units processed, such as 100 for a batch of 100 messages.
     pub units: u64,
-    /// None: nothing to read back.
+    /// `None` if there is nothing to read back.
     pub receipt: Option<R>,
-    /// What is to be measured, where that is not the time of the call.
+    /// The latency to record. `None` records the duration of the call.
     pub took: Option<Duration>,
 }
 
 impl<R> Done<R> {
-    /// One unit of the first kind, timed from the call to its answer.
+    /// Returns a result for one unit of the first kind, timed by the duration of the call.
     pub fn one(receipt: Option<R>) -> Self {
         Self {
             kind: 0,
@@ -53,12 +54,12 @@ impl<R> Done<R> {
     }
 }
 
-/// An operation that was not.
+/// The reason why an operation failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
-    /// Refused, or not answered: counted by this code.
+    /// The operation was refused or got no response. It is counted under this error code.
     Code(Cow<'static, str>),
-    /// Answered with something that cannot be so. The run has failed.
+    /// The response was incorrect, which fails the whole run.
     Wrong(String),
 }
 
@@ -68,11 +69,11 @@ impl Fault {
     }
 }
 
-/// Why a receipt was not honoured.
+/// The reason why reading back a receipt failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Unheld {
-    /// What was acknowledged is not there, or is something else.
+    /// The acknowledged data is missing or different.
     Lie(String),
-    /// It could not be asked.
+    /// The data could not be read.
     Unread(String),
 }

@@ -1,4 +1,4 @@
-//! A target that lives in a test.
+//! A fake target for tests.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,10 +6,10 @@ use std::time::Duration;
 use crate::plan::{Load, Plan};
 use crate::target::{Call, Done, Fault, Target, Unheld};
 
-/// Answers what the test's function answers. A receipt is the operation's number.
+/// A target that responds by calling `answer`. Its receipts are the operation numbers.
 pub(crate) struct Fake<F> {
     pub(crate) answer: F,
-    /// Acknowledged, and not so.
+    /// The operations that are acknowledged but fail the read-back.
     pub(crate) lies: BTreeSet<u64>,
 }
 
@@ -46,7 +46,7 @@ where
     }
 }
 
-/// Ten seconds, all receipts kept.
+/// Returns a ten-second plan that keeps all receipts.
 pub(crate) fn plan(load: Load) -> Plan {
     Plan {
         load,

@@ -1,13 +1,13 @@
-//! How long operations took.
+//! Latency histograms and percentiles.
 
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
-/// Three significant digits: 1 part in 1000, at any size.
+/// The histogram's precision in significant digits, which gives 1 part in 1000 at any magnitude.
 const DIGITS: u8 = 3;
-/// What takes longer is shown as this: more than any time-out of the contract.
+/// The largest recorded latency; longer ones are clamped to it. It exceeds every time-out of the API.
 const MICROS_MAX: u64 = 600_000_000;
 
 /// An HdrHistogram of microseconds.
@@ -47,7 +47,7 @@ impl Times {
     }
 }
 
-/// Of no operation at all every figure is 0.
+/// A summary of latencies. All figures are 0 if no operation was recorded.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Percentiles {
     pub count: u64,

@@ -1,5 +1,5 @@
-//! The one loop that performs a call: choose a node, ask it, judge the answer, and go on until it
-//! is settled or the deadline has passed.
+//! The retry loop behind every call. It chooses a node, sends the request and classifies the response, until the call
+//! has a final result or its deadline passes.
 
 mod ending;
 mod limits;
@@ -22,33 +22,31 @@ use ending::{LastWords, give_up, settle};
 pub(crate) use limits::Limits;
 pub(crate) use request::Request;
 
-/// An answer's body, in bytes: a page of 500 messages of 64 KiB, with room for JSON's escapes.
-/// More is not read.
+/// The maximum size of a response body: a page of 500 messages of 64 KiB, with space for JSON escapes.
 const BODY_BYTES_MAX: usize = 256 << 20;
-/// A node gets so much less time than the client waits for it, so that its own words about a
-/// time-out arrive.
+/// How much shorter the node's time-out is than the client's, so that the node's own time-out error can arrive.
 const GRACE: Duration = Duration::from_millis(500);
-/// The contract's upper bound of `Request-Timeout-Ms`.
+/// The API's upper bound for `Request-Timeout-Ms`.
 const REQUEST_TIMEOUT_MAX: Duration = Duration::from_secs(60);
 
-/// A full disk is given so long: another node may lead by then. Room for more data takes a person.
+/// How long to retry on a full disk, in case another node becomes leader. Freeing space needs an operator, so longer
+/// retries would not help.
 pub(crate) const DISK_FULL_MAX: Duration = Duration::from_secs(2);
 
-/// How a node is asked beside a request that takes long, so that the request goes on at another node when this one
-/// does nothing any more.
+/// The health checks sent to a node during a slow request. If they fail, the request moves to another node.
 struct Probes {
     path: &'static str,
-    /// Before each question.
+    /// The pause before each probe.
     pause: Duration,
-    /// For each answer.
+    /// The time-out of each probe.
     time: Duration,
-    /// It may fail so many times in a row less one.
+    /// The number of consecutive failures after which the node is abandoned.
     failed_max: u32,
-    /// Any answer will do, also a refusal: only silence is a failure.
+    /// Whether any response, even a refusal, counts as success.
     any_answer: bool,
 }
 
-/// Where the request waits for something: a node that has no leader will not grant it. A failover takes less.
+/// Probes for a request that waits, which a node without a leader cannot serve. They tolerate a normal failover.
 const WHILE_IT_WAITS: Probes = Probes {
     path: "/readyz",
     pause: Duration::from_secs(2),
@@ -56,8 +54,8 @@ const WHILE_IT_WAITS: Probes = Probes {
     failed_max: 3,
     any_answer: false,
 };
-/// Other requests are answered within milliseconds, or late by a node that is busy or looks for a leader; that
-/// one says at least that it lives. A process that was paused says nothing, and another leads after a second.
+/// Probes for ordinary requests, which usually take milliseconds. A node that is busy or electing a leader still
+/// responds to these. A paused process does not, and another node becomes leader after a second.
 const WHILE_IT_WORKS: Probes = Probes {
     path: "/livez",
     pause: Duration::from_millis(300),
@@ -69,7 +67,7 @@ const WHILE_IT_WORKS: Probes = Probes {
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const REQUEST_TIMEOUT_MS: HeaderName = HeaderName::from_static("request-timeout-ms");
 
-/// How much of an answer an attempt takes.
+/// How much of a response an attempt reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Take {
     Whole,
@@ -77,54 +75,54 @@ enum Take {
     Headers,
 }
 
-/// A success whose body may still be on its way.
+/// A successful response whose body may not have been read yet.
 #[derive(Debug)]
 pub(crate) struct Opened {
     pub(crate) response: reqwest::Response,
-    /// The node, for [`crate::route::Route::failed`].
+    /// The node's index, for [`crate::route::Route::failed`].
     pub(crate) node: usize,
     body: Bytes,
 }
 
-/// What an attempt came to.
+/// The result of one attempt.
 enum Verdict {
     Done(Box<Opened>),
-    /// No further attempt would change it.
+    /// An error that no retry would change.
     Final(Error),
     Again(Again),
 }
 
-/// Why there has to be another attempt.
+/// The reason why another attempt is needed.
 struct Again {
     detail: String,
     problem: Option<Box<Problem>>,
     retry_after: Option<Duration>,
-    /// The write may have been applied by this attempt.
+    /// Whether this attempt may have applied the write.
     uncertain: bool,
-    /// The call's own deadline ended the attempt before the node had the usual time.
+    /// Whether the call's deadline ended the attempt before its usual time-out.
     cut_short: bool,
-    /// 429: the caller itself is to slow down; another node is no way round that.
+    /// Whether the status was 429. The caller must then slow down instead of trying another node.
     throttled: bool,
-    /// The node's certificate is not good: it will not get better while the caller waits.
+    /// Whether the node's certificate was rejected, which retrying will not fix.
     untrusted: bool,
 }
 
-/// With less time than this left, no attempt is begun.
+/// The minimum time that must be left to start an attempt.
 const ATTEMPT_LEAST: Duration = Duration::from_millis(20);
 
 impl Client {
-    /// Performs the request and reads the whole answer.
+    /// Performs the request and returns the whole response body.
     pub(crate) async fn execute(&self, request: &Request) -> Result<Bytes, Error> {
         Ok(self.perform_within_limits(request, Take::Whole).await?.body)
     }
 
-    /// The same, with the URL of the node that has answered.
+    /// Like `execute`, but also returns the URL of the node that responded.
     pub(crate) async fn execute_with_node(&self, request: &Request) -> Result<(String, Bytes), Error> {
         let opened = self.perform_within_limits(request, Take::Whole).await?;
         Ok((opened.response.url().origin().ascii_serialization(), opened.body))
     }
 
-    /// Performs the request until a node begins to answer it well.
+    /// Retries the request until a node sends the headers of a successful response. The caller reads the body.
     pub(crate) async fn open(&self, request: &Request) -> Result<Opened, Error> {
         self.perform_within_limits(request, Take::Headers).await
     }
@@ -140,13 +138,13 @@ impl Client {
         loop {
             let now = Instant::now();
             let choice = self.shared.route().choose(request.is_write(), now);
-            // Waiting for the deadline would tell nothing more, and a write that it cuts off may have been applied.
+            // Give up early. An attempt would be cut off by the deadline, which makes a write's outcome unknown.
             if now + choice.wait + ATTEMPT_LEAST.min(within / 10) >= deadline {
                 return Err(give_up(request, words, uncertain, within));
             }
             if !choice.wait.is_zero() {
                 tokio::time::sleep(choice.wait).await;
-                // Others may have learnt more meanwhile.
+                // Choose again, because other calls may have updated the route meanwhile.
                 continue;
             }
             let usual = self.options.attempt.min(REQUEST_TIMEOUT_MAX) + GRACE + request.wait;
@@ -201,8 +199,8 @@ impl Client {
         }
     }
 
-    /// An answer that keeps arriving may take longer than `budget`, until `deadline`. `uncertain`: an earlier attempt
-    /// may have been applied.
+    /// Sends the request once. A response that keeps arriving may exceed `budget`, up to `deadline`. `uncertain` says
+    /// whether an earlier attempt may have been applied.
     async fn attempt(
         &self,
         request: &Request,
@@ -213,11 +211,12 @@ impl Client {
         uncertain: bool,
     ) -> Verdict {
         let (node, url) = (choice.index, &choice.url);
-        // The node adds the wait by itself. Where the time does not even cover the wait, the work still needs its part.
+        // The node adds the wait to its time-out itself. If the budget is shorter than the wait, still allow time for
+        // the work.
         let works = budget
             .checked_sub(request.wait)
             .unwrap_or(budget.min(self.options.attempt).min(REQUEST_TIMEOUT_MAX));
-        // With little time left the node gets half of it.
+        // If little time is left, the node gets half of it.
         let asked = works.saturating_sub(GRACE).max(works / 2).max(Duration::from_millis(1));
         let mut builder = self
             .shared
@@ -247,7 +246,7 @@ impl Client {
         let exchange = async {
             let mut response = match builder.send().await {
                 Ok(response) => response,
-                // A connection that was never made has carried nothing.
+                // If the connection was never established, the request cannot have been applied.
                 Err(error) => {
                     return Verdict::Again(Again {
                         untrusted: tls::is_untrusted(&error),
@@ -270,7 +269,7 @@ impl Client {
                 Err(detail) => Verdict::Again(Again::lost(detail, true)),
             }
         };
-        // An upload may fill the line, so that quick probes would fail.
+        // An upload may saturate the link, so that probes with a short time-out would fail.
         let probes = match request.wait.is_zero() && request.upload.is_none() {
             true => &WHILE_IT_WORKS,
             false => &WHILE_IT_WAITS,
@@ -284,7 +283,7 @@ impl Client {
                 tokio::time::sleep_until(deadline.min(Instant::now() + budget).into()).await;
             }
         };
-        // A long answer may fill the line, so that probes fail.
+        // A large response may saturate the link, so ignore failed probes while data is arriving.
         let unable = async {
             loop {
                 let before = received_bytes();
@@ -299,14 +298,14 @@ impl Client {
             verdict = exchange => verdict,
             () = overdue => Verdict::Again(Again {
                 cut_short: true,
-                ..Again::lost(format!("no answer within {} ms", budget.as_millis()), true)
+                ..Again::lost(format!("no response within {} ms", budget.as_millis()), true)
             }),
             detail = unable => Verdict::Again(Again::lost(detail, true)),
         }
     }
 
-    /// Ends when the probes of a node have failed for some time: a machine that is gone, or a process that stands
-    /// still, closes no connection. The request then goes on at another node, under its key.
+    /// Probes a node, and returns the reason once the probes keep failing. This detects a dead machine or paused
+    /// process, neither of which closes its connections. The request is then retried at another node with the same key.
     async fn unable(&self, url: &str, probes: &Probes) -> String {
         let time = probes.time.max(self.probe_time_min);
         let asks = self.with_times(time, time);
@@ -317,12 +316,12 @@ impl Client {
                 Ok(_) => failures = 0,
                 Err(error) if probes.any_answer && is_answer(&error) => failures = 0,
                 Err(_) if failures + 1 < probes.failed_max => failures += 1,
-                Err(error) => return format!("{} failed while the request was there: {error}", probes.path),
+                Err(error) => return format!("{} failed while the request was pending: {error}", probes.path),
             }
         }
     }
 
-    /// Asks for the URLs of the cluster beside the calls, which go through followers meanwhile.
+    /// Fetches the cluster's node URLs in the background. Meanwhile, calls are forwarded by followers.
     pub(crate) fn learn_later(&self, url: &str) {
         if !self.shared.may_learn(Instant::now()) {
             return;
@@ -336,13 +335,14 @@ impl Client {
         });
     }
 
-    /// The cluster as the node at one of the [`Client::endpoints`] sees it. It is asked once, and teaches this client nothing.
+    /// Returns the cluster as seen by the node at `url`, one of [`Client::endpoints`]. The request is not retried, and
+    /// does not update this client's list of nodes.
     pub async fn cluster_at(&self, url: &str) -> Result<Cluster, Error> {
         let body = self.once(url, &Request::read("/v1/cluster".to_owned())).await?;
         decode(&body, false)
     }
 
-    /// Asks one node once, without failover, and without a body.
+    /// Sends a request without a body to one node, with no retry or failover.
     pub(crate) async fn once(&self, url: &str, request: &Request) -> Result<Bytes, Error> {
         let budget = self.options.attempt.min(self.options.deadline);
         let exchange = async {
@@ -360,13 +360,13 @@ impl Client {
         let unavailable = |detail| Error::Unavailable { detail, problem: None };
         let answer = tokio::time::timeout(budget, exchange).await;
         let (response, body) = answer
-            .map_err(|_| unavailable(format!("no answer within {} ms", budget.as_millis())))?
+            .map_err(|_| unavailable(format!("no response within {} ms", budget.as_millis())))?
             .map_err(unavailable)?;
         Ok(outcome(request, response, body)?.1)
     }
 }
 
-/// The result of a request that is not repeated at another node.
+/// Converts a response to the result of a request that is not retried at another node.
 fn outcome(request: &Request, response: reqwest::Response, body: Bytes) -> Result<(HeaderMap, Bytes), Error> {
     match judge(request, response, 0, body, false) {
         Verdict::Done(opened) => Ok((opened.response.headers().clone(), opened.body)),
@@ -379,7 +379,7 @@ fn outcome(request: &Request, response: reqwest::Response, body: Bytes) -> Resul
 }
 
 impl Again {
-    /// There is no whole answer.
+    /// Describes an attempt that got no complete response.
     fn lost(detail: String, uncertain: bool) -> Self {
         Self {
             detail,
@@ -393,7 +393,7 @@ impl Again {
     }
 }
 
-/// Reads a JSON body of the contract.
+/// Parses a JSON response body.
 pub(crate) fn decode<T: serde::de::DeserializeOwned>(body: &[u8], write: bool) -> Result<T, Error> {
     serde_json::from_slice(body).map_err(|error| Error::BadResponse {
         detail: error.to_string(),
@@ -401,7 +401,7 @@ pub(crate) fn decode<T: serde::de::DeserializeOwned>(body: &[u8], write: bool) -
     })
 }
 
-/// What a whole answer means for the request.
+/// Classifies a complete response as a success, a final error or a reason to retry.
 fn judge(request: &Request, response: reqwest::Response, node: usize, body: Bytes, uncertain: bool) -> Verdict {
     let status = response.status();
     if status.is_success() || request.is_done_by(status, uncertain) {
@@ -418,7 +418,7 @@ fn judge(request: &Request, response: reqwest::Response, node: usize, body: Byte
     let again = match status {
         StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS => true,
         _ if status.is_client_error() => false,
-        // A full disk says whether it is worth while; other 5xx are troubles of one node.
+        // A 507 says whether a retry can help. Other 5xx errors concern only one node.
         StatusCode::INSUFFICIENT_STORAGE => problem.retryable,
         _ => true,
     };
@@ -436,8 +436,8 @@ fn judge(request: &Request, response: reqwest::Response, node: usize, body: Byte
     })
 }
 
-/// The problem of the body; a bare error (from below the node's routing, or a proxy) is put into
-/// the same words, and says nothing about the outcome unless it refuses.
+/// Parses the problem in an error response. For any other body (from the node's HTTP layer or a proxy), builds a
+/// problem whose outcome is `not_applied` for 4xx and `unknown` otherwise.
 fn problem(status: StatusCode, body: &[u8]) -> Problem {
     serde_json::from_slice(body).unwrap_or_else(|_| Problem {
         type_: "about:blank".into(),
@@ -456,12 +456,12 @@ fn problem(status: StatusCode, body: &[u8]) -> Problem {
     })
 }
 
-/// Keeps `received` at the number of bytes that have arrived.
+/// Reads the response body, and keeps `received` at the number of bytes read so far.
 async fn read_body(response: &mut reqwest::Response, received: &AtomicUsize) -> Result<Bytes, String> {
     let mut body = BytesMut::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| cause(&error))? {
         if body.len() + chunk.len() > BODY_BYTES_MAX {
-            return Err(format!("the answer is larger than {BODY_BYTES_MAX} bytes"));
+            return Err(format!("the response is larger than {BODY_BYTES_MAX} bytes"));
         }
         body.extend_from_slice(&chunk);
         received.store(body.len(), Ordering::Relaxed);
@@ -477,7 +477,7 @@ fn hints(headers: &HeaderMap) -> Hints {
     }
 }
 
-/// Whether somebody has answered, if only to refuse.
+/// Returns whether the error came from a response, as opposed to a time-out or connection failure.
 fn is_answer(error: &Error) -> bool {
     match error {
         Error::Unavailable { problem, .. } => problem.is_some(),
@@ -486,13 +486,13 @@ fn is_answer(error: &Error) -> bool {
     }
 }
 
-/// A node that knows no leader, is behind or goes down says nothing of load: another one serves, or this one does as
-/// soon as there is a leader, long before the second is over that it asks for.
+/// Returns whether the code describes one node's state, not overload. Its `Retry-After` is then ignored, because
+/// another node can serve the request, or this one can as soon as there is a leader.
 fn is_about_one_node(code: &str) -> bool {
     matches!(code, "no_leader" | "not_ready" | "shutting_down")
 }
 
-/// Whole seconds; the form with a date is not used by the contract.
+/// Parses `Retry-After` as whole seconds. The API does not use the date form.
 fn retry_after(headers: &HeaderMap) -> Option<Duration> {
     headers
         .get(RETRY_AFTER)?
@@ -504,7 +504,7 @@ fn retry_after(headers: &HeaderMap) -> Option<Duration> {
         .map(Duration::from_secs)
 }
 
-/// What lies at the bottom of an error; the wrappers around it tell a caller nothing more.
+/// Describes the root cause of an error. The errors that wrap it add nothing useful.
 fn cause(error: &reqwest::Error) -> String {
     if let Some(words) = tls::explain(error) {
         return words;

@@ -1,30 +1,30 @@
-//! A circuit breaker: after several failures in a row, calls fail at once for a while, so that callers do not pile up
-//! in front of something that is down.
+//! A circuit breaker. After several consecutive failures, calls fail immediately for a while, so that callers do not
+//! pile up waiting for a service that is down.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-/// Guards the calls of a client ([`Client::with_breaker`](crate::Client::with_breaker)), or any others, such as those
-/// to an instance of a service. Clones share their state.
+/// A circuit breaker for the calls of a client ([`Client::with_breaker`](crate::Client::with_breaker)) or for any other
+/// calls, such as those to an instance of a service. Clones share their state.
 ///
-/// While it is open, it admits one call after each pause. The first success closes it.
+/// While the breaker is open, it rejects calls except for one trial call after each pause. The first success closes it.
 #[derive(Debug, Clone)]
 pub struct Breaker {
     failures_max: u32,
     pause: Duration,
-    /// Held for a few comparisons, never across an await.
+    /// Locked only briefly, never across an await.
     state: Arc<Mutex<State>>,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    /// In a row.
+    /// The number of consecutive failures.
     failures: u32,
-    /// When the present pause began; none while the breaker is closed.
+    /// The start of the current pause. `None` while the breaker is closed.
     paused_at: Option<Instant>,
 }
 
-/// The call was not made.
+/// The error for a call that was rejected because the breaker is open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the circuit breaker is open for another {} ms", retry_in.as_millis())]
 pub struct BreakerOpen {
@@ -32,7 +32,8 @@ pub struct BreakerOpen {
 }
 
 impl Breaker {
-    /// Opens after `failures_max` failures in a row (at least one).
+    /// Creates a breaker that opens after `failures_max` consecutive failures (at least 1), and then admits one trial
+    /// call every `pause`.
     pub fn new(failures_max: u32, pause: Duration) -> Self {
         Self {
             failures_max: failures_max.max(1),
@@ -41,7 +42,7 @@ impl Breaker {
         }
     }
 
-    /// Asks whether a call may be made. Tell its end with [`Breaker::succeeded`] or [`Breaker::failed`].
+    /// Checks whether a call may be made. Report its result with [`Breaker::succeeded`] or [`Breaker::failed`].
     pub fn admit(&self) -> Result<(), BreakerOpen> {
         self.admit_at(Instant::now())
     }
@@ -67,7 +68,7 @@ impl Breaker {
         if !retry_in.is_zero() {
             return Err(BreakerOpen { retry_in });
         }
-        // The trial begins the next pause. So a trial that is dropped, or hangs, cannot keep the breaker open for ever.
+        // Start the next pause now, so that a trial that hangs or is dropped cannot keep the breaker open forever.
         state.paused_at = Some(now);
         Ok(())
     }
@@ -114,7 +115,7 @@ mod tests {
         assert_eq!(
             breaker.admit_at(now + SECOND * 20),
             Ok(()),
-            "the trial was never heard of"
+            "the previous trial never reported a result"
         );
         breaker.failed_at(now + SECOND * 21);
         assert_eq!(breaker.admit_at(now + SECOND * 30), open(1));

@@ -1,5 +1,5 @@
-//! The calls of the contract, one method each, in the files of their concepts; and beside them the JSON that they carry,
-//! which the server writes and reads by the same types.
+//! The API calls, with one method each and one file per topic. Each file also has the JSON types of its calls, which
+//! the server uses too.
 
 mod backup;
 mod changes;
@@ -80,7 +80,7 @@ use crate::path::with_query;
 
 const JSON: &str = "application/json";
 
-/// Every call may end with any [`Error`]; reads never with [`Error::OutcomeUnknown`].
+/// Any call can fail with any [`Error`], except that reads never fail with [`Error::OutcomeUnknown`].
 impl Client {
     pub(crate) async fn read<T: DeserializeOwned>(&self, path: String) -> Result<T, Error> {
         decode(&self.execute(&Request::read(path)).await?, false)
@@ -100,7 +100,7 @@ impl Client {
         )
     }
 
-    /// A write whose answer has no body.
+    /// Performs a write whose response has no body.
     pub(crate) async fn write_silently(&self, method: Method, path: String) -> Result<(), Error> {
         self.execute(&Request::write(method, path, None, self.next_key()))
             .await
@@ -118,8 +118,8 @@ impl Client {
             .map(drop)
     }
 
-    /// A write that is safe to repeat goes without a key, unless the caller chose one: the cluster would remember a key for
-    /// a day, and heartbeats come every few seconds.
+    /// Builds a write that is safe to repeat, with an idempotency key only if the caller chose one. The cluster stores
+    /// each key for a day, which would be wasteful for heartbeats sent every few seconds.
     pub(crate) fn repeatable(&self, method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Request {
         match &self.key {
             Some(key) => Request::write(method, path, body, key.clone()),
@@ -127,7 +127,7 @@ impl Client {
         }
     }
 
-    /// A new key for each logical write, unless the caller chose one.
+    /// Returns the caller's idempotency key if there is one, or else a new random key.
     pub(crate) fn next_key(&self) -> String {
         self.key.clone().unwrap_or_else(|| uuid::Uuid::new_v4().to_string())
     }
@@ -137,7 +137,7 @@ pub(crate) fn json<T: Serialize>(value: &T) -> (&'static str, Bytes) {
     (
         JSON,
         serde_json::to_vec(value)
-            .expect("wire types have no keys but strings")
+            .expect("wire types have only string keys")
             .into(),
     )
 }
@@ -152,7 +152,7 @@ pub(crate) fn list(path: String, limit: u32, cursor: Option<&str>) -> String {
     )
 }
 
-/// Whole milliseconds; none for less than one.
+/// Converts a duration to whole milliseconds. Returns `None` if it is less than 1 ms.
 pub(crate) fn millis(time: Duration) -> Option<u64> {
     Some(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)).filter(|millis| *millis > 0)
 }

@@ -1,4 +1,4 @@
-//! The handle: which nodes, who asks, and within what time.
+//! The `Client` type and its options: endpoints, credentials and time-outs.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -13,25 +13,26 @@ use crate::route::Route;
 use crate::secret;
 use crate::tls::{HTTP1, Trust};
 
-/// How a client behaves. `Options::default()` is open mode's administrator with the usual times.
+/// The settings of a client. The default has no credentials, so it acts as `root` on a cluster in open mode (`--auth
+/// open`).
 #[derive(Clone)]
 pub struct Options {
-    /// The acting user in open mode (`X-Quorate-User`); none: `root`.
+    /// The user to act as in open mode, sent as `X-Quorate-User`. `None` means `root`.
     pub user: Option<String>,
     /// A bearer token.
     pub token: Option<String>,
-    /// Bounds a call with all its attempts and pauses. Default 30 s.
+    /// The time limit for a whole call, including all retries and pauses. Default 30 s.
     pub deadline: Duration,
-    /// What one attempt asks of a node (`Request-Timeout-Ms`, at most 60 s). Default 5 s.
+    /// The time limit for one attempt at one node, sent as `Request-Timeout-Ms` (at most 60 s). Default 5 s.
     pub attempt: Duration,
-    /// Bounds the opening of a connection. Default 1 s.
+    /// The time limit for opening a connection. Default 1 s.
     pub connect: Duration,
-    /// A stream that gives nothing for so long is taken for dead. Default 20 s: nodes send a
-    /// bookmark every 15 s at the latest.
+    /// The silence after which a stream's connection is considered dead. Default 20 s, because nodes send a bookmark
+    /// event at least every 15 s.
     pub stream_idle: Duration,
 }
 
-/// Without the token.
+/// Omits the token.
 impl std::fmt::Debug for Options {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Options")
@@ -58,53 +59,54 @@ impl Default for Options {
     }
 }
 
-/// Talks to a cluster through any of its nodes. Cheap to clone; clones share connections and what
-/// they learn about the cluster.
+/// A client that talks to a cluster through any of its nodes. It is cheap to clone, and clones share their connections
+/// and their knowledge of the cluster.
 #[derive(Debug, Clone)]
 pub struct Client {
     pub(crate) shared: Arc<Shared>,
     pub(crate) options: Arc<Options>,
-    /// Who asks.
+    /// The headers that identify the caller.
     pub(crate) identity: HeaderMap,
-    /// The key of the next write, where the caller chose it.
+    /// The idempotency key for writes, if the caller chose one.
     pub(crate) key: Option<String>,
     pub(crate) limits: Limits,
-    /// The least time that a node gets to answer a probe.
+    /// The minimum time-out of a health probe.
     pub(crate) probe_time_min: Duration,
 }
 
 #[derive(Debug)]
 pub(crate) struct Shared {
     pub(crate) http: reqwest::Client,
-    /// For WebSockets; none if no node is at an `https://` address.
+    /// The TLS settings, also used for WebSockets. `None` if none were given and no endpoint is `https://`.
     pub(crate) trust: Option<Trust>,
-    /// Held for a few comparisons, never across an await.
+    /// Locked only briefly, never across an await.
     route: Mutex<Route>,
-    /// When `/v1/cluster` was last asked for the leader's URL.
+    /// The last time that the nodes' URLs were requested from `/v1/cluster`.
     learnt: Mutex<Option<Instant>>,
 }
 
-/// The cluster is asked for URLs at most so often, and by one task at a time.
+/// The minimum interval between background requests for the nodes' URLs.
 const LEARN_PAUSE: Duration = Duration::from_secs(2);
-/// For a connection or a probe on a slow line, where a round trip may take a second.
+/// The time-out for connecting and for probes on a slow network, where a round trip may take a second.
 const SLOW_CONNECT: Duration = Duration::from_secs(5);
 
 impl Client {
-    /// `endpoints` are client URLs of one or more nodes (`http://host:port` or `https://host:port`; without a
-    /// scheme it is http). The first is asked first; the others, and those that the cluster names, when it
-    /// fails. Certificates must be of an authority that this machine trusts; see [`Client::trusting`].
+    /// Creates a client. `endpoints` are the client URLs of one or more nodes: `http://host:port`, `https://host:port`,
+    /// or `host:port` for HTTP. The client starts with the first endpoint, and fails over to the others and to nodes
+    /// that it learns about from the cluster.
+    ///
+    /// Certificates are verified against the system's certificate authorities. To use others, see [`Client::trusting`].
     ///
     /// # Errors
-    /// [`Error::Invalid`] for no endpoint, one that is not such a URL, a
-    /// malformed user or token, or a time of zero.
+    /// [`Error::Invalid`] if there is no endpoint, an endpoint, user or token is malformed, or a time-out is zero.
     pub fn new<E: AsRef<str>>(endpoints: &[E], options: Options) -> Result<Self, Error> {
         Self::build(endpoints, options, None)
     }
 
-    /// The same for nodes whose certificates are of another authority, such as the cluster's own.
+    /// Like `new`, but verifies certificates against `trust`, such as the cluster's own certificate authority.
     ///
     /// # Errors
-    /// Those of [`Client::new`].
+    /// The same as for [`Client::new`].
     pub fn trusting<E: AsRef<str>>(endpoints: &[E], options: Options, trust: &Trust) -> Result<Self, Error> {
         Self::build(endpoints, options, Some(trust.clone()))
     }
@@ -126,7 +128,7 @@ impl Client {
             ("connect", options.connect),
         ] {
             if time.is_zero() {
-                return Err(Error::Invalid(format!("the {name} time is zero")));
+                return Err(Error::Invalid(format!("the {name} time must not be zero")));
             }
         }
         let trust = match trust {
@@ -135,13 +137,13 @@ impl Client {
         };
         let builder = match &trust {
             Some(trust) => reqwest::Client::builder().tls_backend_preconfigured(trust.config(HTTP1)),
-            // The machine's certificates would be loaded for nothing, and must be there.
+            // Do not load the system's certificates. They are not needed, and loading fails if there are none.
             None => reqwest::Client::builder().tls_certs_only([]),
         };
         let http = builder
             .connect_timeout(options.connect)
             .tcp_nodelay(true)
-            // A cluster is asked directly: a proxy for the web says nothing about it.
+            // Connect directly, because a web proxy in the environment is not meant for the cluster.
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .user_agent(concat!("quorate-client/", env!("CARGO_PKG_VERSION")))
@@ -163,10 +165,10 @@ impl Client {
         })
     }
 
-    /// The same client acting as another user (open mode); none: `root`.
+    /// Returns a client that acts as `user` on a cluster in open mode. `None` means `root`.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for an empty name.
+    /// [`Error::Invalid`] if the name is empty.
     pub fn acting_as(&self, user: Option<&str>) -> Result<Self, Error> {
         let identity = identity(user, self.options.token.as_deref())?;
         Ok(Self {
@@ -175,10 +177,11 @@ impl Client {
         })
     }
 
-    /// The same client with a session's or root's token, which alone says who asks; none: without any.
+    /// Returns a client that authenticates with a session token or the root token, replacing any acting user. With
+    /// `None`, the client sends no credentials.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a malformed token.
+    /// [`Error::Invalid`] if the token is malformed.
     pub fn with_token(&self, token: Option<&str>) -> Result<Self, Error> {
         let options = Options {
             user: None,
@@ -192,15 +195,15 @@ impl Client {
         })
     }
 
-    /// The same client with the caller's own idempotency key, for one write and its repetitions:
-    /// a second, different write with it is refused. Without it each call makes a new key.
+    /// Returns a client that sends `key` as its idempotency key. Use it for one write and its retries; a different
+    /// write with the same key is refused. By default, each call generates its own key.
     ///
     /// # Errors
-    /// [`Error::Invalid`] unless it has 1 to 128 visible ASCII characters.
+    /// [`Error::Invalid`] unless the key has 1 to 128 visible ASCII characters.
     pub fn with_key(&self, key: &str) -> Result<Self, Error> {
         if key.is_empty() || key.len() > 128 || !key.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(Error::Invalid(
-                "an idempotency key has 1 to 128 visible ASCII characters".into(),
+                "an idempotency key must have 1 to 128 visible ASCII characters".into(),
             ));
         }
         Ok(Self {
@@ -209,8 +212,7 @@ impl Client {
         })
     }
 
-    /// The same client for what is to be done beside the caller's own call, such as renewals: the caller's key and
-    /// limits are not meant for that.
+    /// Returns a client for auxiliary calls such as renewals, without the caller's idempotency key and limits.
     pub(crate) fn beside(&self) -> Self {
         Self {
             key: None,
@@ -219,7 +221,7 @@ impl Client {
         }
     }
 
-    /// The same client with other bounds of a call and of one attempt (see [`Options`]).
+    /// Returns a client with different time limits for a call and for one attempt (see [`Options`]).
     pub fn with_times(&self, deadline: Duration, attempt: Duration) -> Self {
         let options = Options {
             deadline,
@@ -232,11 +234,11 @@ impl Client {
         }
     }
 
-    /// The same client for a line with long round trips, or one that its own transfers fill. It waits 5 s for a
-    /// connection or a sign of life, and so notices a hung node later. It has its own connections.
+    /// Returns a client for a network with long round trips, or one that its own transfers saturate. It waits 5 s for a
+    /// connection or a health probe, so it takes longer to notice a hung node. It has its own connections.
     ///
     /// # Errors
-    /// Those of [`Client::new`].
+    /// The same as for [`Client::new`].
     pub fn for_slow_line(&self) -> Result<Self, Error> {
         let options = Options {
             connect: self.options.connect.max(SLOW_CONNECT),
@@ -251,20 +253,20 @@ impl Client {
         })
     }
 
-    /// A client for each of the [`Client::endpoints`], which asks that node first, with other options. They trust the
-    /// same certificates as this one.
+    /// Returns one client for each of the [`Client::endpoints`], which tries that node first. The clients use
+    /// `options`, and trust the same certificates as this one.
     ///
     /// # Errors
-    /// Those of [`Client::new`].
+    /// The same as for [`Client::new`].
     pub fn for_each_node(&self, options: &Options) -> Result<Vec<Self>, Error> {
         let build = |url| Self::build(&[url], options.clone(), self.shared.trust.clone());
         self.endpoints().into_iter().map(build).collect()
     }
 
-    /// A client with the same options and trust that knows only these endpoints.
+    /// Returns a client for different endpoints, with the same options and trusted certificates.
     ///
     /// # Errors
-    /// Those of [`Client::new`].
+    /// The same as for [`Client::new`].
     pub fn with_endpoints<E: AsRef<str>>(&self, endpoints: &[E]) -> Result<Self, Error> {
         Self::build(endpoints, (*self.options).clone(), self.shared.trust.clone())
     }
@@ -273,7 +275,7 @@ impl Client {
         &self.options
     }
 
-    /// The nodes that calls may go to: the configured ones, then those learnt from the cluster.
+    /// Returns the node URLs that calls may use: first the configured ones, then those learnt from the cluster.
     pub fn endpoints(&self) -> Vec<String> {
         self.shared.route().urls()
     }
@@ -284,7 +286,7 @@ impl Shared {
         self.route.lock().expect("no holder of the route panics")
     }
 
-    /// Whether the caller shall ask the cluster for its URLs now.
+    /// Returns whether it is time to fetch the nodes' URLs again, and if so records the time.
     pub(crate) fn may_learn(&self, now: Instant) -> bool {
         let mut learnt = self.learnt.lock().expect("no holder of the time panics");
         let due = learnt.is_none_or(|at| now.saturating_duration_since(at) >= LEARN_PAUSE);
@@ -313,7 +315,7 @@ fn identity(user: Option<&str>, token: Option<&str>) -> Result<HeaderMap, Error>
     Ok(headers)
 }
 
-/// `http://host:port` or `https://host:port`, without a trailing slash.
+/// Normalizes an endpoint to `http://host:port` or `https://host:port`, without a trailing slash.
 fn parse_endpoint(text: &str) -> Result<String, Error> {
     let invalid = |why: &str| Error::Invalid(format!("endpoint {text:?}: {why}"));
     let text_with_scheme = if text.contains("://") {
@@ -372,7 +374,7 @@ mod tests {
         let headers = identity(Some("张三"), Some("secret")).unwrap();
         assert_eq!(headers["x-quorate-user"], "%E5%BC%A0%E4%B8%89");
         assert_eq!(headers[AUTHORIZATION], "Bearer secret");
-        assert!(!format!("{headers:?}").contains("secret"), "a token is not for logs");
+        assert!(!format!("{headers:?}").contains("secret"), "a token must not be logged");
         assert!(identity(Some(""), None).is_err());
         assert!(identity(None, Some("a\nb")).is_err());
     }

@@ -1,5 +1,5 @@
-//! A member of a consumer group: one loop that takes deliveries, has them handled, and tells the store how that went.
-//! What is handled next is decided in `consumer/work.rs`.
+//! A member of a consumer group: a loop that fetches deliveries, runs a handler on each, and reports the results to the
+//! store. `consumer/work.rs` decides which delivery is handled next.
 
 mod work;
 
@@ -18,14 +18,14 @@ use crate::discovery::{POLL_PAUSE, POLL_WAIT};
 use crate::error::Error;
 use crate::wire::{Deliveries, Delivery, Lost, Next};
 
-/// The contract's upper bound of `max`, and of the ids in one acknowledgement.
+/// The API's limit on `max` and on the number of ids in one acknowledgement.
 const BATCH_MAX: usize = 1000;
-/// When the member stops, an answer with deliveries may be on its way. It is awaited so long; deliveries that are
-/// missed come again after the group's `visibility_ms`.
+/// How long a stopping consumer waits for a poll in flight, whose response may carry deliveries. Any that it misses are
+/// delivered again after the group's `visibility_ms`.
 const LAST_POLL: Duration = Duration::from_millis(250);
 
-/// Handles the changes of a group that exists ([`Client::put_group`]), each at least once. The changes of one room are
-/// handled one after the other, in order; different rooms side by side.
+/// A member of an existing consumer group (see [`Client::put_group`]). Each change is handled at least once. Changes in
+/// the same room are handled one at a time and in order, and different rooms are handled concurrently.
 ///
 /// ```no_run
 /// # use quorate_client::{Client, Consumer, Error, wire::Delivery};
@@ -46,16 +46,16 @@ pub struct Consumer {
     count: Option<u64>,
 }
 
-/// What the member's owner should know. The member goes on.
+/// A problem that the application should know about. The consumer keeps running.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum ConsumerNotice {
-    /// The group fell behind what the store keeps. Read the present state anew if you need it whole.
+    /// The group fell behind, and these changes expired undelivered. Reload the current state if you need all of it.
     Lost(Lost),
-    /// No node served a call within the client's deadline. The call is repeated.
+    /// No node served a call within the client's deadline. The consumer retries the call.
     Unavailable(Error),
-    /// So many deliveries were not handled, because the group's `visibility_ms` was over before their turn came. They
-    /// come again. Choose a smaller batch or a longer visibility.
+    /// This many deliveries were skipped because the group's `visibility_ms` ran out before a handler was free. They
+    /// will be delivered again. Choose a smaller batch or a longer `visibility_ms`.
     Overdue(usize),
 }
 
@@ -64,12 +64,12 @@ impl Display for ConsumerNotice {
         match self {
             Self::Lost(Lost { from, to }) => write!(f, "the changes from {from} to {to} are no longer kept"),
             Self::Unavailable(error) => write!(f, "{error}; still trying"),
-            Self::Overdue(count) => write!(f, "{count} deliveries waited for longer than the group's visibility"),
+            Self::Overdue(count) => write!(f, "{count} deliveries waited longer than the group's visibility_ms"),
         }
     }
 }
 
-/// One request for deliveries. It is repeated unchanged until it is answered.
+/// One request for deliveries. It is retried unchanged until it succeeds.
 #[derive(Debug, Clone)]
 struct Poll {
     key: String,
@@ -89,39 +89,40 @@ impl Consumer {
         }
     }
 
-    /// Asks for so many deliveries at once: 1 to 1,000, default 100. The member holds fewer than twice as many, and
-    /// must get through them within the group's `visibility_ms`.
+    /// Sets the number of deliveries to fetch at once: 1 to 1,000, default 100. The consumer holds fewer than twice
+    /// this number, and must handle them within the group's `visibility_ms`.
     pub fn batch(mut self, deliveries: usize) -> Self {
         self.batch = deliveries.clamp(1, BATCH_MAX);
         self
     }
 
-    /// Handles so many rooms side by side: at least 1, default 16.
+    /// Sets the number of rooms to handle concurrently: at least 1, default 16.
     pub fn rooms_at_once(mut self, rooms: usize) -> Self {
         self.rooms = rooms.max(1);
         self
     }
 
-    /// After a handler's error the room waits for `first`, twice as long after each further one, and at most for
-    /// `longest` (up to an hour). Default: a second and a minute.
+    /// Sets how long a room's deliveries pause after a handler fails. The delay starts at `first` and doubles with each
+    /// further failure, up to `longest` (at most an hour). The defaults are one second and one minute.
     pub fn retry_delay(mut self, first: Duration, longest: Duration) -> Self {
         (self.delay, self.delay_max) = (first, longest.min(Duration::from_secs(3600)));
         self
     }
 
-    /// Takes so many deliveries in all, then stops.
+    /// Makes the consumer stop after this total number of deliveries.
     pub fn count(mut self, deliveries: u64) -> Self {
         self.count = Some(deliveries);
         self
     }
 
-    /// Runs until `stop` ends, through any outage. A delivery is acknowledged when `handle` succeeds; after an error it
-    /// is given back with the error's words. Handlers share this task, so they must not block.
+    /// Runs until `stop` completes, retrying through any outage. A delivery is acknowledged if `handle` succeeds, and
+    /// otherwise rejected (`nack`) with the error's message. All handlers run on this task, so they must not block.
     ///
-    /// At the end the member finishes and acknowledges what it holds: giving it back would count as a failure.
+    /// When stopping, the consumer first handles and acknowledges the deliveries that it holds, because rejecting them
+    /// would count as a failure.
     ///
     /// # Errors
-    /// A refusal, for example because the group was deleted; or the last acknowledgements failed.
+    /// Fails if a request is refused, for example because the group was deleted, or if the final acknowledgements fail.
     pub async fn run<H, E>(
         &self,
         mut handle: impl FnMut(Delivery) -> H,
@@ -144,7 +145,7 @@ impl Consumer {
             let overdue = work.drop_overdue(Instant::now());
             if overdue > 0 {
                 notice(ConsumerNotice::Overdue(overdue));
-                // Somebody may have changed the setting.
+                // Reload `visibility_ms`, in case it was changed.
                 visibility = None;
             }
             while handlers.len() < self.rooms
@@ -158,7 +159,8 @@ impl Consumer {
                 polling = self.poll(poll, visibility, not_before).boxed().fuse();
                 not_before = Instant::now().max(not_before) + POLL_PAUSE;
             }
-            // An acknowledgement frees a room, and a poll that is about to be dropped would get its next changes.
+            // When stopping, let the poll end first. An acknowledgement unblocks a room, whose next changes would go to
+            // a poll that is about to be dropped.
             if settling.is_terminated()
                 && (!ending || polling.is_terminated())
                 && let Some(receipts) = work.take_receipts(BATCH_MAX)
@@ -174,7 +176,7 @@ impl Consumer {
                 () = &mut stop, if stopped_at.is_none() => stopped_at = Some(Instant::now()),
                 settled = &mut settling, if !settling.is_terminated() => match settled {
                     Ok(()) => {}
-                    // A later acknowledgement must not overtake these: their changes would come again after it.
+                    // Retry these before later acknowledgements, or their changes would be redelivered out of order.
                     Err((error, untold)) if is_outage(&error) && !ending => {
                         notice(ConsumerNotice::Unavailable(error));
                         work.put_back(untold);
@@ -195,7 +197,7 @@ impl Consumer {
                             notice(ConsumerNotice::Lost(lost));
                         }
                         left = left.saturating_sub(deliveries.len() as u64);
-                        // The store began to count before the answer set out.
+                        // Leave a margin, because the store started the visibility timer before it responded.
                         work.add(deliveries, Instant::now() + lasts * 9 / 10);
                     }
                     Err(error) if is_outage(&error) => notice(ConsumerNotice::Unavailable(error)),
@@ -219,7 +221,7 @@ impl Consumer {
         }
     }
 
-    /// The deliveries, and how long they are this member's.
+    /// Fetches deliveries, and returns them with the group's visibility time-out.
     async fn poll(
         &self,
         poll: Poll,
@@ -237,7 +239,8 @@ impl Consumer {
         Ok((client.next_deliveries(&self.group, &poll.next).await?, visibility))
     }
 
-    /// Acknowledgements go first: they are of earlier changes than what is given back. An error comes with what is left.
+    /// Sends the acks before the nacks, because the acks are for earlier changes. On error, also returns the unsent
+    /// receipts.
     async fn settle(&self, mut left: Receipts) -> Result<(), (Error, Receipts)> {
         if !left.acks.is_empty() {
             match self.client.ack(&self.group, left.acks.clone()).await {

@@ -1,4 +1,4 @@
-//! The instances of a service, again whenever they change: by long polls, across failovers.
+//! Service discovery: follows the instances of a service with long polls, across failovers.
 
 use std::time::{Duration, Instant};
 
@@ -6,12 +6,12 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{Instance, Service, ServiceQuery};
 
-/// Shorter than the idle time of usual proxies, and than a client's usual deadline.
+/// The wait of one long poll. It is shorter than the idle time-out of common proxies and the client's default deadline.
 pub(crate) const POLL_WAIT: Duration = Duration::from_secs(20);
-/// From the start of a poll that brought nothing to the next, in case a node answers without waiting.
+/// The minimum interval between the starts of empty polls, in case a node responds without waiting.
 pub(crate) const POLL_PAUSE: Duration = Duration::from_millis(100);
 
-/// See [`Client::discover`].
+/// A watcher of a service's instances, created by [`Client::discover`].
 #[derive(Debug)]
 pub struct Discovery {
     client: Client,
@@ -21,7 +21,8 @@ pub struct Discovery {
 }
 
 impl Client {
-    /// Follows a service: all its instances, or only the `healthy` ones. Nothing is asked before [`Discovery::next`].
+    /// Follows the instances of a service, or only the healthy ones if `healthy` is set. No request is sent until
+    /// [`Discovery::next`] is called.
     pub fn discover(&self, service: &str, healthy: bool) -> Discovery {
         Discovery {
             client: self.clone(),
@@ -36,11 +37,11 @@ impl Client {
 }
 
 impl Discovery {
-    /// The present instances the first time; later it waits until they differ from those that it gave last. Dropping
-    /// the future before it is ready loses nothing.
+    /// Returns the current instances on the first call. Later calls wait until the instances differ from those last
+    /// returned. This method is cancel safe.
     ///
     /// # Errors
-    /// After [`Error::Unavailable`], keep using the last instances and call it again.
+    /// After [`Error::Unavailable`], keep using the last instances and call this method again.
     pub async fn next(&mut self) -> Result<Service, Error> {
         loop {
             let asked = Instant::now();
@@ -53,7 +54,7 @@ impl Discovery {
                         return Ok(service);
                     }
                 }
-                // The store was restored. Its present state is all that matters here.
+                // The store was restored from a backup. Start again from its current state.
                 Err(error) if error.code() == Some("position_expired") && self.query.position.is_some() => {
                     self.query.position = None;
                     self.query.wait = Duration::ZERO;

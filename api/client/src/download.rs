@@ -1,4 +1,4 @@
-//! A file on its way here. When a node fails, another one sends the rest.
+//! File downloads that resume at another node if one fails.
 
 use std::time::Instant;
 
@@ -10,7 +10,7 @@ use crate::attempt::{Opened, Request};
 use crate::client::Client;
 use crate::error::Error;
 
-/// Made by [`Client::download`].
+/// A download in progress, created by [`Client::download`].
 #[derive(Debug)]
 pub struct Download {
     client: Client,
@@ -25,7 +25,7 @@ impl Download {
         let request = Request::read(path);
         let opened = client.open(&request).await?;
         let (Some(bytes), Some(tag)) = (opened.response.content_length(), opened.response.headers().get(ETAG)) else {
-            return Err(bad("a file without Content-Length or ETag"));
+            return Err(bad("the download has no Content-Length or no ETag header"));
         };
         let request = request.header(IF_RANGE, tag.clone());
         Ok(Self {
@@ -37,7 +37,7 @@ impl Download {
         })
     }
 
-    /// Of the whole file.
+    /// Returns the size of the whole file.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -46,7 +46,7 @@ impl Download {
         self.opened.response.headers().get(CONTENT_TYPE)?.to_str().ok()
     }
 
-    /// The next bytes; none after the last. Each piece has the client's deadline for itself.
+    /// Returns the next chunk, or `None` at the end of the file. The client's deadline applies to each call separately.
     pub async fn next(&mut self) -> Result<Option<Bytes>, Error> {
         let began = Instant::now();
         while self.received < self.bytes {
@@ -56,7 +56,7 @@ impl Download {
                 return Ok(Some(piece));
             }
             if began.elapsed() >= self.client.options.deadline {
-                let detail = format!("the file broke off after {} of {} bytes", self.received, self.bytes);
+                let detail = format!("the download stopped after {} of {} bytes", self.received, self.bytes);
                 return Err(Error::Unavailable { detail, problem: None });
             }
             self.resume().await?;
@@ -64,7 +64,7 @@ impl Download {
         Ok(None)
     }
 
-    /// All that is left, in memory.
+    /// Reads the rest of the file into memory.
     pub async fn into_vec(mut self) -> Result<Vec<u8>, Error> {
         let mut all = Vec::new();
         while let Some(piece) = self.next().await? {
@@ -83,7 +83,7 @@ impl Download {
         let opened = self.client.open(&self.request.clone().header(RANGE, rest)).await?;
         let found = (opened.response.status(), opened.response.content_length());
         if found != (StatusCode::PARTIAL_CONTENT, Some(self.bytes - self.received)) {
-            return Err(bad("something else than the rest of the file"));
+            return Err(bad("the resumed download does not match the requested range"));
         }
         self.opened = opened;
         Ok(())

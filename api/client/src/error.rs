@@ -1,39 +1,40 @@
-//! What a call can end with instead of its answer. Callers branch on exactly these.
+//! The error type of all calls.
 
 use crate::wire::Problem;
 
-/// Why a call has no answer. Each says whether a write may have happened.
+/// The reason why a call failed. Each variant says whether a write may have been applied.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Error {
-    /// The store said no, and said it for good: nothing was applied. Retrying changes nothing.
+    /// The store refused the request and applied nothing. Retrying the same request will not help.
     #[error("{}", refusal(.0))]
     Refused(Box<Problem>),
-    /// A write that may have been applied or not. Repeating it with this key is safe: it happens
-    /// once, and is answered as the first time. Without a key it is one that asks for the same
-    /// each time, as the changes of the cluster do.
+    /// A write may or may not have been applied. It is safe to retry with the idempotency key `key`: the write is
+    /// applied only once, and the retry gets the original response. `key` is `None` for writes that are
+    /// sent without one. Most of those, such as cluster changes, are safe to repeat as they are. To repeat a WebSocket
+    /// send, use the `client_id` that `detail` names.
     #[error("the outcome is not known: {detail} ({})", repeat(key.as_deref()))]
     OutcomeUnknown { key: Option<String>, detail: String },
-    /// No node could serve the call within the deadline; certainly nothing was applied.
+    /// No node could serve the call within the deadline. Nothing was applied.
     #[error("no node could serve the request: {detail}")]
     Unavailable {
         detail: String,
-        /// The last node's own words, where one answered.
+        /// The most recent error response from a node, if there was one.
         problem: Option<Box<Problem>>,
     },
-    /// An answer that the contract does not know: perhaps no Quorate node listens there.
-    #[error("not an answer of a Quorate node: {detail}")]
+    /// The response does not follow the API. The endpoint may not be a Quorate node.
+    #[error("not a valid response from a Quorate node: {detail}")]
     BadResponse {
         detail: String,
-        /// It answered a write, which may have been applied.
+        /// Whether the request was a write, which may then have been applied.
         write: bool,
     },
-    /// The call or the options were wrong in themselves; nothing was sent.
+    /// An argument or option was invalid, and nothing was sent.
     #[error("{0}")]
     Invalid(String),
 }
 
 impl Error {
-    /// Whether a write that ended like this may have been applied.
+    /// Returns whether a write that failed with this error may still have been applied.
     pub fn outcome_unknown(&self) -> bool {
         match self {
             Error::OutcomeUnknown { .. } => true,
@@ -42,7 +43,7 @@ impl Error {
         }
     }
 
-    /// The `code` of a refusal, such as `not_found`.
+    /// Returns the `code` of a refusal, such as `not_found`, or `None` for other errors.
     pub fn code(&self) -> Option<&str> {
         match self {
             Error::Refused(problem) => Some(&problem.code),
@@ -58,7 +59,7 @@ fn repeat(key: Option<&str>) -> String {
     }
 }
 
-/// The detail, or the title where there is no detail.
+/// Formats a refusal from its detail, or from its title if it has no detail.
 fn refusal(problem: &Problem) -> String {
     let what = if problem.detail.is_empty() {
         &problem.title

@@ -1,7 +1,7 @@
-//! What keeps itself alive in a task of its own: a lock, a candidate, an instance of a service.
+//! Guards that keep a lock, an election candidate or a service instance alive from a background task.
 //!
-//! Each repeats a request every third of its ttl. No clock is compared with another machine's: the store counts a ttl
-//! from when it has the request, and these guards count from before they sent it.
+//! Each guard sends a heartbeat every third of its ttl. Clocks of different machines are never compared: the store
+//! counts the ttl from when it receives a request, and the guards count from just before they send it.
 
 mod candidate;
 mod instance;
@@ -19,14 +19,14 @@ pub use self::lock::RenewingLock;
 use crate::client::Client;
 use crate::error::Error;
 
-/// A heartbeat gets at least this time, however short the ttl is.
+/// The minimum time-out of a heartbeat, however short the ttl is.
 const CALL_MIN: Duration = Duration::from_millis(100);
-/// From the start of a heartbeat that failed to the next, so that nodes that refuse at once get a pause.
+/// The interval from the start of a failed heartbeat to the next, which avoids a tight loop if nodes fail at once.
 const AGAIN_AFTER: Duration = Duration::from_millis(50);
-/// A holder is told to stop a tenth of the ttl early, and at most this much.
+/// The cap on the safety margin, by which a holder stops before its ttl ends. The margin is a tenth of the ttl.
 const MARGIN_MAX: Duration = Duration::from_secs(1);
 
-/// What follows from a ttl.
+/// The heartbeat timings derived from a ttl.
 #[derive(Debug, Clone, Copy)]
 struct Pace {
     ttl: Duration,
@@ -39,7 +39,7 @@ impl Pace {
         }
     }
 
-    /// The client for heartbeats: a node that does not answer must leave time to ask the others.
+    /// Returns a client for heartbeats, with time-outs short enough to try other nodes if one does not respond.
     fn client(self, client: &Client) -> Client {
         let within = |part: u32, usual: Duration| (self.ttl / part).max(CALL_MIN).min(usual);
         let options = client.options();
@@ -48,7 +48,7 @@ impl Pace {
             .with_times(within(3, options.deadline), within(9, options.attempt))
     }
 
-    /// When to send the next heartbeat, after one that was sent at `asked`.
+    /// Returns when to send the next heartbeat, given that the last one was sent at `asked`.
     fn next(self, asked: Instant, succeeded: bool) -> Instant {
         asked
             + if succeeded {
@@ -58,7 +58,7 @@ impl Pace {
             }
     }
 
-    /// Until when a holder may work after this answer. The margin is for timers that are late and clocks that differ.
+    /// Returns the time until which the holder may safely work. The margin allows for late timers and clock drift.
     fn safe_until(self, asked: Instant, expires_in_ms: u64) -> Instant {
         let margin = (self.ttl / 10).min(MARGIN_MAX).max(self.ttl / 1000);
         asked
@@ -68,7 +68,7 @@ impl Pace {
     }
 }
 
-/// The task of a guard, and what the task knows. Dropping it ends the heartbeats.
+/// A guard's background task and the state that it publishes. Dropping this stops the heartbeats.
 #[derive(Debug)]
 struct Beating<S> {
     state: watch::Receiver<S>,
@@ -87,16 +87,17 @@ impl<S> Beating<S> {
         Self { state, stop, task }
     }
 
-    /// Waits for a heartbeat that is under way. If it arrived after the goodbye, it would register the guard again.
+    /// Stops the task and waits for any heartbeat in flight, which could otherwise arrive after the deletion and undo
+    /// it.
     async fn finish(self) {
         self.stop.cancel();
         if let Err(error) = self.task.await {
-            tracing::warn!(%error, "the heartbeats ended badly");
+            tracing::warn!(%error, "the heartbeat task failed");
         }
     }
 }
 
-/// Whether another heartbeat would get the same answer.
+/// Returns whether another heartbeat would fail in the same way.
 fn is_final(error: &Error) -> bool {
     matches!(error, Error::Refused(_) | Error::Invalid(_))
 }
@@ -105,7 +106,7 @@ fn unavailable(detail: String) -> Error {
     Error::Unavailable { detail, problem: None }
 }
 
-/// A goodbye to something that has expired already has nothing left to do.
+/// Treats `not_found` as a successful deletion, because the entry has already expired.
 fn gone_is_done(said: Result<(), Error>) -> Result<(), Error> {
     match said {
         Err(error) if error.code() == Some("not_found") => Ok(()),

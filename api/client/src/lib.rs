@@ -1,17 +1,15 @@
-//! A client of Quorate that follows the leader, fails over between nodes, and never does a write
-//! twice.
+//! A Quorate client that follows the leader, fails over between nodes, and never applies a write twice.
 //!
-//! Each write carries an idempotency key that all its attempts share, so that a broken connection
-//! or a 504 is retried without harm. What could not be settled within the deadline is
-//! [`Error::OutcomeUnknown`], never a guess. [`RoomStream`] resumes on any node from the position
-//! of the last event that it gave. A [`Socket`] sends many messages at once over one WebSocket, under the same promise.
+//! All attempts of a write share one idempotency key, so the client can safely retry after a broken connection or
+//! a 504. If the result is still unknown at the deadline, the call fails with [`Error::OutcomeUnknown`]. A [`RoomStream`]
+//! resumes on any node after the last event that it returned. A [`Socket`] sends many messages concurrently over one
+//! WebSocket, also without duplicates.
 //!
-//! For the bus (docs/BUS.md) there are [`Consumer`], the guards [`RenewingLock`], [`Candidacy`] and [`Registration`],
-//! [`Discovery`], [`Breaker`] and [`HookSecret`].
+//! For backend services (docs/BUS.md), the crate has [`Consumer`], [`Discovery`], [`Breaker`], [`HookSecret`], and the
+//! self-renewing guards [`RenewingLock`], [`Candidacy`] and [`Registration`].
 //!
-//! This crate knows HTTP and the contract (docs/API.md), and nothing of Raft or of disks.
-//! Start reading at [`Client`] (`client.rs`, with its calls in `calls.rs`), then `attempt.rs` (the
-//! one loop that performs a request) and `route.rs` (which node is asked next, as plain functions).
+//! Start with [`Client`]. The crate depends only on the HTTP API (docs/API.md), not on Raft or storage. In the source,
+//! the calls are in `calls.rs`, the retry loop in `attempt.rs`, and the choice of node in `route.rs`.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 

@@ -1,4 +1,4 @@
-//! Locks: the calls, and a guard for whoever holds one for longer.
+//! The lock calls, and a guard that tracks when a held lock expires.
 
 use std::time::{Duration, Instant};
 
@@ -11,30 +11,31 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{AcquireLock, HeldLock, Lock, LockList, LockStatus, LockStatusList, RenewLock};
 
-/// A wait with less than this left is over.
+/// The minimum remaining wait for which another request is sent.
 const WAIT_MIN: Duration = Duration::from_millis(100);
-/// A lock that was granted, and of which the caller does not hear, is given back within this time or by its ttl.
+/// The time limit for releasing a granted lock that will not be returned to the caller. Failing that, the lock expires.
 const GIVE_BACK_WITHIN: Duration = Duration::from_secs(5);
-/// Between two requests for the same lock, when the first came to nothing before its time.
+/// The pause before requesting a lock again after a wait ended early.
 const ASK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 
-/// As with the other calls, every one may end with any [`Error`].
+/// Like all other calls, these can fail with any [`Error`].
 impl Client {
-    /// Takes the lock, or waits for it as long as `wanted` says, across failovers: the time of the call is that of
-    /// the wait beside [`Options::deadline`](crate::Options::deadline). Held by another until the end: refused as
-    /// `lock_held`.
+    /// Acquires a lock, waiting up to `wanted.wait_ms` for it, across failovers. The call can take that long plus
+    /// [`Options::deadline`](crate::Options::deadline). It is refused with `lock_held` if the lock is still held by
+    /// someone else when the wait ends.
     ///
-    /// `expires_in_ms` counts from before this call. After a wait that may be long over: renew, to learn more.
+    /// The returned `expires_in_ms` counts from just before this call. After a long wait that time may already have
+    /// passed, so renew the lock to get a fresh expiry.
     ///
-    /// A wait that ends before its time, because the node at which it was went away, is begun anew at the end of
-    /// the queue, unless the caller chose the key. A grant under the caller's own key that is over by now is refused as
-    /// `lock_lost`.
+    /// If the wait ends early because its node went down, the client queues again at the back, unless you set your own
+    /// idempotency key. With your own key, the call is refused with `lock_lost` if an earlier attempt got the lock and
+    /// has since lost it.
     pub async fn acquire_lock(&self, lock: &str, wanted: &AcquireLock) -> Result<HeldLock, Error> {
         let path = path(&["locks", lock])?;
         let begun = Instant::now();
         let wait = Duration::from_millis(wanted.wait_ms.unwrap_or(0));
         let until = begun + wait + self.options.deadline;
-        // As the caller says it the first time: under his own key a repetition must be the same request.
+        // The first request uses the caller's exact wait, because a retry with the caller's own key must be identical.
         let mut left = wait;
         loop {
             let asked = Instant::now();
@@ -46,13 +47,13 @@ impl Client {
             let answer = self.execute(&request).await;
             let answer = answer.and_then(|bytes| decode::<HeldLock>(&bytes, true));
             let error = match answer {
-                // It was granted to an earlier attempt, and perhaps given back since, because that one was gone.
+                // An earlier attempt got the lock, which may have been released when that attempt disconnected.
                 Ok(held) if held.expires_in_ms == 0 => {
                     let asked = Instant::now();
-                    // The caller's own key is that of the acquisition.
+                    // The caller's key belongs to the acquisition, so renew without it.
                     match self.beside().renew_lock(lock, held.token, None).await {
                         Ok(held) => return Ok(counted_from(begun, held, asked)),
-                        // Under his key the answer would be the same again.
+                        // With the caller's key, another attempt would get the same response.
                         Err(error) if self.key.is_some() => return Err(error),
                         Err(error) if error.code() == Some("lock_lost") => error,
                         Err(error) => {
@@ -78,11 +79,12 @@ impl Client {
         }
     }
 
-    /// Has the ttl begin anew; none: the one that the lock was taken with. Refused as `lock_lost` if it is not
-    /// held with this token any more. `expires_in_ms` counts from before this call.
+    /// Restarts the lock's ttl. `None` uses the ttl with which the lock was acquired. The call is refused with
+    /// `lock_lost` if the lock is no longer held with this token. The returned `expires_in_ms` counts from just before
+    /// this call.
     ///
-    /// It goes without a key, unless the caller chose one: a renewal twice is a renewal. So an attempt that is late may
-    /// have an earlier `ttl_ms` count again; whoever shortens the ttl on the way keeps that in mind.
+    /// Renewing twice is harmless, so no idempotency key is sent unless you set one. If you change `ttl_ms` between
+    /// renewals, note that a delayed earlier attempt can apply its old value again.
     pub async fn renew_lock(&self, lock: &str, token: u64, ttl_ms: Option<u64>) -> Result<HeldLock, Error> {
         let body = Some(json(&RenewLock { token, ttl_ms }));
         let path = path(&["locks", lock, "renew"])?;
@@ -93,10 +95,10 @@ impl Client {
         decode(&self.execute(&request).await?, true)
     }
 
-    /// Gives the lock back. Refused as `lock_lost` if it is not held with this token any more.
+    /// Releases the lock. The call is refused with `lock_lost` if the lock is no longer held with this token.
     ///
-    /// It goes without a key, unless the caller chose one. Refused so after an attempt whose answer was lost, it counts
-    /// as given back.
+    /// No idempotency key is sent unless you set one. Without a key, `lock_lost` after an attempt whose response was
+    /// lost counts as a successful release.
     pub async fn release_lock(&self, lock: &str, token: u64) -> Result<(), Error> {
         let path = with_query(path(&["locks", lock])?, &[("token", Some(token.to_string()))]);
         let request = match &self.key {
@@ -106,33 +108,34 @@ impl Client {
         self.execute(&request).await.map(drop)
     }
 
-    /// Gives back what the caller will not hear of, as far as that is possible now; else its ttl does.
+    /// Tries briefly to release a lock that will not be returned to the caller. If that fails, the lock expires.
     async fn give_back(&self, lock: &str, token: u64) {
         let quickly = self.beside().with_times(
             self.options.deadline.min(GIVE_BACK_WITHIN),
             self.options.attempt.min(GIVE_BACK_WITHIN),
         );
         if let Err(error) = quickly.release_lock(lock, token).await {
-            tracing::debug!(lock, %error, "failed to give the lock back");
+            tracing::debug!(lock, %error, "failed to release the lock");
         }
     }
 
-    /// Who holds the lock, and who waits for it. Never used, or not for a day: `not_found`.
+    /// Returns a lock's holders and waiters. The call is refused with `not_found` if the lock has not been used for a
+    /// day, or ever.
     pub async fn lock(&self, lock: &str) -> Result<Lock, Error> {
         self.read(path(&["locks", lock])?).await
     }
 
-    /// One page, by name; `limit` 1 to 500.
+    /// Returns one page of locks, sorted by name. `limit` is 1 to 500.
     pub async fn locks(&self, limit: u32, cursor: Option<&str>) -> Result<LockList, Error> {
         self.read(list(path(&["locks"])?, limit, cursor)).await
     }
 
-    /// As [`Client::lock`], with the number of holders, the waiters' modes, and who broke the lock last.
+    /// Like [`Client::lock`], but also returns the number of holders, the waiters' modes, and who last broke the lock.
     pub async fn lock_status(&self, lock: &str) -> Result<LockStatus, Error> {
         self.read(path(&["locks", lock])?).await.map(counted)
     }
 
-    /// As [`Client::locks`], with the same additions.
+    /// Like [`Client::locks`], but with the extra fields of `lock_status`.
     pub async fn lock_statuses(&self, limit: u32, cursor: Option<&str>) -> Result<LockStatusList, Error> {
         let page: LockStatusList = self.read(list(path(&["locks"])?, limit, cursor)).await?;
         Ok(LockStatusList {
@@ -141,23 +144,23 @@ impl Client {
         })
     }
 
-    /// Ends all holders of the lock, and the queue goes on. For admins and services. The holders learn the `reason` (1
-    /// to 256 bytes) at their next renewal, and may work until then.
+    /// Forcibly takes the lock from all its holders, so that the next waiter gets it. Requires an admin or a service.
+    /// The holders get the `reason` (1 to 256 bytes) at their next renewal, and may keep working until then.
     pub async fn break_lock(&self, lock: &str, reason: &str) -> Result<(), Error> {
         let query = [("force", Some("true".to_owned())), ("reason", Some(reason.to_owned()))];
-        // Under a key: a repetition without one would end the next holder too.
+        // Use an idempotency key, or a retry could evict the next holder too.
         self.write_silently(Method::DELETE, with_query(path(&["locks", lock])?, &query))
             .await
     }
 }
 
-/// Older nodes do not send `holder_count`.
+/// Fills in `holder_count`, which older nodes do not send.
 fn counted(mut lock: LockStatus) -> LockStatus {
     lock.holder_count = lock.holder_count.max(lock.holders.len() as u64);
     lock
 }
 
-/// The same end, counted from an earlier moment.
+/// Converts `expires_in_ms` to count from `begun` instead of `asked`.
 fn counted_from(begun: Instant, held: HeldLock, asked: Instant) -> HeldLock {
     let earlier = asked.saturating_duration_since(begun).as_millis();
     HeldLock {
@@ -168,13 +171,13 @@ fn counted_from(begun: Instant, held: HeldLock, asked: Instant) -> HeldLock {
     }
 }
 
-/// A lock that is held, and until when that is certain. It renews nothing by itself, unlike
-/// [`RenewingLock`](crate::RenewingLock): whoever works under the lock
-/// calls [`LockGuard::renew`] every third of the ttl or so, and stops his work before [`LockGuard::certain_until`].
+/// A held lock and the time until which it is certain to be held. Unlike [`RenewingLock`](crate::RenewingLock), it does
+/// not renew itself. Call [`LockGuard::renew`] about every third of the ttl, and stop working before
+/// [`LockGuard::certain_until`].
 ///
-/// No clock is compared with another machine's: the store counts a ttl from when it has the request, this guard from
-/// before it sent it. `Instant` stands still on Linux while the machine sleeps. What must be safe then too is guarded
-/// by the token (`If-Lock`), which the store checks.
+/// Clocks of different machines are never compared: the store counts the ttl from when it receives a request, and this
+/// guard counts from just before sending it. On Linux, `Instant` does not advance while the machine is suspended. To be
+/// safe in that case too, guard writes with the token (`If-Lock`), which the store checks.
 #[derive(Debug)]
 pub struct LockGuard {
     client: Client,
@@ -183,17 +186,17 @@ pub struct LockGuard {
 }
 
 impl LockGuard {
-    /// See [`Client::acquire_lock`].
+    /// Acquires a lock with [`Client::acquire_lock`] and returns a guard for it.
     pub async fn acquire(client: &Client, lock: &str, wanted: &AcquireLock) -> Result<Self, Error> {
         let asked = Instant::now();
         let held = client.acquire_lock(lock, wanted).await?;
         let mut guard = Self {
-            // The caller's own key is that of the acquisition.
+            // The caller's key belongs to the acquisition, so later calls must not use it.
             client: client.beside(),
             certain_until: asked + Duration::from_millis(held.expires_in_ms),
             held,
         };
-        // The wait has used up what was certain.
+        // Renew at once if the wait has used up more than half of the ttl.
         if guard.certain_for() < Duration::from_millis(wanted.ttl_ms) / 2
             && let Err(error) = guard.renew().await
         {
@@ -209,32 +212,32 @@ impl LockGuard {
         &self.held.lock
     }
 
-    /// For `If-Lock`, and for whatever else can tell a late writer from the holder.
+    /// Returns the fencing token, for `If-Lock` or for any other system that must reject writes from a former holder.
     pub fn token(&self) -> u64 {
         self.held.token
     }
 
-    /// The lock is certainly held before that moment; after it somebody else may have it.
+    /// Returns the time until which the lock is certain to be held. After that, someone else may hold it.
     pub fn certain_until(&self) -> Instant {
         self.certain_until
     }
 
-    /// What is left of that.
+    /// Returns the time left until `certain_until`.
     pub fn certain_for(&self) -> Duration {
         self.certain_until.saturating_duration_since(Instant::now())
     }
 
-    /// Has the ttl begin anew. Refused as `lock_lost`, it is another's or nobody's. After any other error it is held
-    /// until [`LockGuard::certain_until`] as before, and may be held for longer.
+    /// Restarts the ttl. A `lock_lost` refusal means that the lock is no longer held. After any other error, it is
+    /// still held at least until [`LockGuard::certain_until`].
     pub async fn renew(&mut self) -> Result<(), Error> {
         let asked = Instant::now();
         let renewed = self.client.renew_lock(&self.held.lock, self.held.token, None).await?;
-        // The latest answer counts, also if it says less.
+        // Use the latest response, even if it gives an earlier expiry.
         self.certain_until = asked + Duration::from_millis(renewed.expires_in_ms);
         Ok(())
     }
 
-    /// Gives the lock back.
+    /// Releases the lock.
     pub async fn release(self) -> Result<(), Error> {
         self.client.release_lock(&self.held.lock, self.held.token).await
     }

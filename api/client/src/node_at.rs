@@ -1,15 +1,15 @@
-//! Who answers at a URL.
+//! Finds out which node responds at a URL.
 
 use std::time::Duration;
 
 use crate::tls::{HTTP1, Trust};
 
-/// The id of the node that answers at a client URL; none if nobody does within the time, or somebody else.
+/// Returns the id of the node at a client URL, or `None` if no Quorate node responds within the time limit.
 pub async fn node_at(url: &str, within: Duration) -> Option<u64> {
     ask(url, within, reqwest::Client::builder().tls_certs_only([])).await
 }
 
-/// The same where the URL may begin with `https://`.
+/// Like `node_at`, but also supports `https://` URLs, whose certificates it verifies against `trust`.
 pub async fn node_at_trusting(url: &str, within: Duration, trust: &Trust) -> Option<u64> {
     let builder = reqwest::Client::builder().tls_backend_preconfigured(trust.config(HTTP1));
     ask(url, within, builder).await

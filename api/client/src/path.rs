@@ -1,4 +1,4 @@
-//! Paths and headers: names percent-encoded, so that any name of the contract can stand in them.
+//! Percent-encodes names for use in URL paths, queries and headers.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -11,16 +11,16 @@ pub(crate) fn encode(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// A path below `/v1` with each segment encoded.
+/// Builds a path under `/v1`, percent-encoding each segment.
 ///
 /// # Errors
-/// `.` and `..` are names, but RFC 3986 removes them from a path even when they are encoded, so
-/// they would name something else; so would an empty one.
+/// Fails if a segment is empty, `.` or `..`. RFC 3986 removes dot segments even when they are encoded, so such a path
+/// would refer to something else.
 pub(crate) fn path(segments: &[&str]) -> Result<String, Error> {
     let mut path = String::from("/v1");
     for segment in segments {
         if matches!(*segment, "" | "." | "..") {
-            return Err(Error::Invalid(format!("{segment:?} cannot stand in a path")));
+            return Err(Error::Invalid(format!("{segment:?} cannot be used as a name in a URL path")));
         }
         path.push('/');
         path.push_str(&encode(segment));
@@ -28,7 +28,7 @@ pub(crate) fn path(segments: &[&str]) -> Result<String, Error> {
     Ok(path)
 }
 
-/// Appends `?a=b&c=d` for the parameters that are there.
+/// Appends `?a=b&c=d`, skipping parameters that are `None`.
 pub(crate) fn with_query(mut path: String, parameters: &[(&str, Option<String>)]) -> String {
     let mut separator = '?';
     for (name, value) in parameters {

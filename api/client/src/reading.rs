@@ -1,12 +1,12 @@
-//! What is read, and how fresh.
+//! Options for reads: the consistency level and the page of history.
 
-/// How fresh a read is.
+/// The consistency level of a read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Level {
-    /// Reflects every write that was acknowledged before it began.
+    /// The read reflects every write that was acknowledged before it began.
     #[default]
     Linearizable,
-    /// What the asked node has, without asking the others.
+    /// The node answers from its own state without contacting the others, so the result may be stale.
     Local,
 }
 
@@ -19,7 +19,7 @@ impl Level {
     }
 }
 
-/// Which page of a room's history.
+/// The page of a room's history to read.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum PageFrom {
     #[default]
@@ -30,6 +30,6 @@ pub enum PageFrom {
     Before(u64),
     /// The page with this seq in its middle.
     Around(u64),
-    /// From the first message at this time (RFC 3339) on.
+    /// The messages from the first one sent at or after this time (RFC 3339).
     At(String),
 }

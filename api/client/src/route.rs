@@ -1,53 +1,51 @@
-//! Which node is asked next. Plain functions over what earlier answers taught: no IO, and time
-//! comes in as an argument.
+//! Chooses the node for the next attempt, based on earlier responses. It does no IO and takes the time as an argument.
 
 use std::time::{Duration, Instant};
 
 use crate::wire::Cluster;
 
-/// Nodes that a client keeps in mind, configured and learnt: more than a cluster has. What comes
-/// beyond is not learnt.
+/// The number of known nodes at which a client stops learning more. It is larger than any cluster.
 const NODES_MAX: usize = 32;
-/// A node that failed is left alone for about 10 ms at first, and each time for half as long again, so that nobody
-/// waits for much more than the time that the cluster itself takes to replace a leader, …
+/// The first backoff after a node fails. It grows by half with each failure, so a client waits little longer than the
+/// cluster needs to replace a leader.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_GROWTH: f64 = 1.5;
-/// … and for about a second at most, so that a node that came back is soon found again.
+/// The longest backoff. It is short so that a recovered node is soon used again.
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct Route {
-    /// The configured ones first, then the learnt ones; only ever appended to, so an index stays.
+    /// The configured nodes, followed by the learnt ones. Nodes are only appended, so indexes stay valid.
     nodes: Vec<Node>,
-    /// Where reads go.
+    /// The index of the node for reads.
     preferred: usize,
-    /// Where writes go, when it is known.
+    /// The index of the leader, which gets the writes. `None` if it is not known.
     leader: Option<usize>,
-    /// Nodes may be asked without encryption: a client that was given only `https://` addresses sends its token to no
-    /// other, whatever the cluster says.
+    /// Whether `http://` URLs may be learnt. A client that was given only `https://` endpoints never sends its token
+    /// unencrypted, whatever URLs the cluster advertises.
     plain: bool,
-    /// Nodes may be asked at `https://` addresses.
+    /// Whether `https://` URLs may be learnt.
     encrypted: bool,
 }
 
 #[derive(Debug)]
 struct Node {
     url: String,
-    /// The node that answered here last, or that advertises this URL.
+    /// The id of the node that last responded at this URL, or that advertises it.
     id: Option<u64>,
-    /// A member of the cluster has this URL as its own.
+    /// Whether a cluster member advertises this URL as its own.
     is_advertised: bool,
-    /// The id and the advertised URL of a node that has answered here, if that URL is another one.
+    /// The id and advertised URL of a node that responded here, if it advertises a different URL.
     stands_for: Option<(u64, String)>,
-    /// Several nodes have answered here.
+    /// Whether several nodes have responded at this URL.
     is_balancer: bool,
-    /// Failures since the last answer.
+    /// The number of failures since the node last served a request.
     failures: u32,
-    /// Left alone until then.
+    /// The end of the node's backoff.
     not_before: Option<Instant>,
 }
 
-/// The node to ask, after waiting so long.
+/// The node to try next, and how long to wait first.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Choice {
     pub(crate) index: usize,
@@ -55,17 +53,17 @@ pub(crate) struct Choice {
     pub(crate) wait: Duration,
 }
 
-/// What an answer's headers say about the cluster.
+/// The information about the cluster in a response's headers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Hints {
     /// `X-Quorate-Node`.
     pub(crate) node: Option<u64>,
-    /// `X-Quorate-Leader`; the inner one is none where the node knows of no leader.
+    /// `X-Quorate-Leader`. `Some(None)` if the node knows of no leader.
     pub(crate) leader: Option<Option<u64>>,
 }
 
 impl Route {
-    /// `urls` has at least one. `encrypted`: the client can speak with nodes at `https://` addresses.
+    /// Creates a route from at least one URL. `encrypted` says whether the client is set up for `https://`.
     pub(crate) fn new(urls: Vec<String>, encrypted: bool) -> Self {
         assert!(!urls.is_empty(), "a client has at least one endpoint");
         let plain = urls.iter().any(|url| url.starts_with("http://"));
@@ -79,8 +77,8 @@ impl Route {
         }
     }
 
-    /// The leader for a write, else the preferred node, else the others in turn; those that are
-    /// left alone are passed over, and when all are, the one that is free first is waited for.
+    /// Chooses the leader for a write, or else the preferred node, or else the others in turn. Nodes in backoff are
+    /// skipped. If all are in backoff, it chooses the one whose backoff ends first.
     pub(crate) fn choose(&self, write: bool, now: Instant) -> Choice {
         let count = self.nodes.len();
         // The nodes behind a load balancer often cannot be reached directly. They forward writes to the leader.
@@ -99,8 +97,7 @@ impl Route {
         }
     }
 
-    /// What the headers of any answer say. Returns whether they name a leader whose URL is not
-    /// known yet.
+    /// Records the hints from a response. Returns whether they name a leader whose URL is not known yet.
     pub(crate) fn hear(&mut self, index: usize, hints: Hints) -> bool {
         if hints.node.is_some() {
             let node = &mut self.nodes[index];
@@ -114,7 +111,7 @@ impl Route {
         false
     }
 
-    /// The node served a request, or refused it for good.
+    /// Records that the node served a request or gave a final refusal.
     pub(crate) fn served(&mut self, index: usize, write: bool) {
         let node = &mut self.nodes[index];
         node.failures = 0;
@@ -124,8 +121,8 @@ impl Route {
         }
     }
 
-    /// The node could not serve a request. It is left alone for `retry_after` where it said so,
-    /// and for a while that grows with each failure; `jitter` in 0..=1 spreads clients out.
+    /// Records that the node could not serve a request. It is avoided for a backoff that grows with each failure, or
+    /// for `retry_after` if that is longer. `jitter`, in 0..=1, spreads out the clients' retries.
     pub(crate) fn failed(&mut self, index: usize, now: Instant, retry_after: Option<Duration>, jitter: f64) {
         if self.leader == Some(index) {
             self.leader = None;
@@ -133,11 +130,11 @@ impl Route {
         let node = &mut self.nodes[index];
         let pause = retry_after.unwrap_or_default().max(backoff(node.failures, jitter));
         node.failures = node.failures.saturating_add(1);
-        // Attempts that ran side by side fail side by side: the longest pause holds.
+        // Concurrent attempts tend to fail together, so keep the longest pause.
         node.not_before = node.not_before.max(Some(now + pause));
     }
 
-    /// Takes the nodes' URLs from an answer of `/v1/cluster`.
+    /// Learns the nodes' URLs from a response of `/v1/cluster`.
     pub(crate) fn learn(&mut self, cluster: &Cluster) {
         for member in &cluster.nodes {
             let url = member.client_url.trim_end_matches('/');
@@ -145,8 +142,7 @@ impl Route {
             if !usable {
                 continue;
             }
-            // A node that answered has told its id under the URL that reached it, which may not
-            // be the one that it advertises.
+            // Match by id too, because a node may have been reached at a URL other than the one that it advertises.
             let known = self
                 .nodes
                 .iter()
@@ -174,8 +170,8 @@ impl Route {
         }
     }
 
-    /// The URLs that lead to a node, with their indexes: where it has answered, load balancers, and its own.
-    /// `with_guesses`: followed by all that may be a load balancer.
+    /// Returns the URLs that lead to a node, with their indexes: those where it has responded, load balancers, and its
+    /// advertised URL. `with_guesses` appends all other URLs that might be load balancers.
     pub(crate) fn urls_for(&self, id: u64, with_guesses: bool) -> Vec<(usize, String)> {
         let nodes = self.nodes.iter().enumerate();
         let (known, others): (Vec<_>, Vec<_>) = nodes.partition(|(_, node)| node.id == Some(id) || node.is_balancer);
@@ -223,9 +219,10 @@ impl Node {
     }
 }
 
-/// Grows with each failure; the jitter takes away up to half.
+/// Returns the pause after `failures` earlier failures. It grows exponentially, and the jitter reduces it by up to
+/// half.
 pub(crate) fn backoff(failures: u32, jitter: f64) -> Duration {
-    // Twenty failures are well beyond the longest pause.
+    // Cap the exponent. Twenty failures are already well beyond `BACKOFF_MAX`.
     let growth = BACKOFF_GROWTH.powi(failures.min(20).cast_signed());
     let full = BACKOFF_MIN.mul_f64(growth).min(BACKOFF_MAX);
     full.mul_f64(0.5 + 0.5 * jitter.clamp(0.0, 1.0))
@@ -302,20 +299,20 @@ mod tests {
         assert_eq!(route.choose(false, now).index, 2);
         route.served(1, true);
         assert!(!route.hear(1, hints(2, 2)));
-        assert_eq!(route.choose(false, now).index, 2, "a write moves no reads");
+        assert_eq!(route.choose(false, now).index, 2, "a write does not change the node for reads");
         assert_eq!(route.choose(true, now).index, 1);
         route.failed(1, now, None, 0.0);
         assert_eq!(
             route.choose(true, now).index,
             2,
-            "a failed leader is the leader no more"
+            "a failed leader is forgotten"
         );
     }
 
     #[test]
     fn a_leader_with_an_unknown_url_is_learnt_from_the_cluster() {
         let (mut route, now) = (route(1), Instant::now());
-        assert!(route.hear(0, hints(1, 3)), "asks to learn");
+        assert!(route.hear(0, hints(1, 3)), "the leader's URL must be fetched");
         route.learn(&cluster(
             Some(3),
             &[(1, "http://inside1/"), (3, "http://n3/"), (4, "ftp://n4")],
@@ -359,12 +356,12 @@ mod tests {
         route.hear(0, hints(3, 2));
         assert_eq!(urls(&route, 2, false), ["http://front", "http://n2"]);
         assert_eq!(route.choose(true, now).url, "http://front");
-        // A new node at the URL of an old one is no load balancer.
+        // A new node at an old node's URL is not mistaken for a load balancer.
         route.hear(1, hints(4, 2));
         assert_eq!(urls(&route, 1, true), ["http://front", "http://n1"]);
     }
 
-    /// A token that was given for encrypted connections goes over no other.
+    /// A client that was given only `https://` endpoints must never send its token unencrypted.
     #[test]
     fn only_addresses_of_the_clients_own_kind_are_learnt() {
         let both = cluster(None, &[(1, "http://n1"), (2, "https://n2")]);
@@ -383,7 +380,7 @@ mod tests {
     fn backoff_grows_is_bounded_and_jitters_by_half() {
         assert_eq!(backoff(0, 1.0), BACKOFF_MIN);
         assert_eq!(backoff(1, 1.0), BACKOFF_MIN * 3 / 2);
-        // A leader is replaced within some 150 ms; of them all, the last pause is a third.
+        // A leader is replaced in about 150 ms. Five retries fit into that time, and the next pause is still short.
         let pauses: Duration = (0..5).map(|failures| backoff(failures, 1.0)).sum();
         assert!(pauses < Duration::from_millis(150) && backoff(5, 1.0) < Duration::from_millis(80));
         assert_eq!(backoff(40, 1.0), BACKOFF_MAX);

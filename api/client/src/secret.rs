@@ -1,5 +1,5 @@
-//! The one reader of files that hold keys, tokens and passwords. It takes them as editors and shells save them, and its
-//! errors never quote them. [`redact`] removes secrets from text that comes from elsewhere.
+//! Reads files that hold keys, tokens and passwords. It accepts the encodings and white space that editors and shells
+//! produce, and its errors never quote a file's content. [`redact`] removes secrets from other text.
 
 mod redact;
 
@@ -10,14 +10,14 @@ use std::path::Path;
 
 pub use redact::{could_be_secret, redact, redact_quoted};
 
-/// The longest such file, a bundle of authorities, has some 200 KiB. A larger one was named by mistake and is refused.
+/// The maximum file size. The largest expected file, a bundle of CA certificates, has about 200 KiB.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// The bytes of a file, unchanged.
+/// Reads a file and returns its bytes unchanged.
 ///
 /// # Errors
-/// Names the file and the cause. A name that could be the secret itself, given by mistake, is left out.
+/// The message names the file and the cause. It omits a path that looks like a secret passed by mistake.
 pub fn read(path: &Path) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes));
@@ -32,7 +32,8 @@ pub fn read(path: &Path) -> Result<Vec<u8>, String> {
     }
 }
 
-/// The content in UTF-8 and without a byte order mark. Windows PowerShell saves UTF-16. Other bytes stay as they are.
+/// Removes a byte order mark, and converts UTF-16 (which Windows PowerShell writes) to UTF-8. Other content is returned
+/// unchanged.
 pub fn decoded(bytes: &[u8]) -> Cow<'_, [u8]> {
     let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
@@ -51,31 +52,32 @@ pub fn decoded(bytes: &[u8]) -> Cow<'_, [u8]> {
     )
 }
 
-/// The lines that are not empty, each with its number and without blanks around it.
+/// Returns the non-empty lines, trimmed and with their line numbers.
 ///
 /// # Errors
-/// If the content is not text.
+/// Fails if the content is not text.
 pub fn lines(bytes: &[u8]) -> Result<Vec<(usize, String)>, String> {
     let bytes = decoded(bytes);
     let text = std::str::from_utf8(&bytes).map_err(|_| "it is not text: save it as UTF-8")?;
     let text = text.replace("\r\n", "\n");
-    // Files that were joined have byte order marks in the middle, and web pages add spaces of no width.
+    // Concatenated files have byte order marks in the middle, and text copied from web pages has zero-width spaces.
     let is_blank = |c: char| c.is_whitespace() || matches!(c, '\u{feff}' | '\u{200b}');
     let lines = (1..).zip(text.split(['\n', '\r']).map(|line| line.trim_matches(is_blank)));
     let lines = lines.filter(|(_, line)| !line.is_empty());
     Ok(lines.map(|(number, line)| (number, line.to_owned())).collect())
 }
 
-/// For a secret that may be any bytes: its one line of text, if an editor may have added something around that line.
+/// Strips the white space and encoding that an editor may have added to a one-line secret. Returns `None` if there is
+/// nothing to strip, or if the content is not a single line of text.
 pub fn without_additions(bytes: &[u8]) -> Option<Vec<u8>> {
     let [(_, line)] = <[_; 1]>::try_from(lines(bytes).ok()?).ok()?;
     Some(line.into_bytes()).filter(|line| line != bytes)
 }
 
-/// Whether the text can be a token. Spaces around it do not count.
+/// Checks that the text is well-formed as a token. Surrounding spaces are ignored.
 ///
 /// # Errors
-/// Says what is wrong, and shows no part of it.
+/// The message describes the problem without quoting the token.
 pub fn check_token(token: &str) -> Result<(), String> {
     let token = token.trim_matches(' ');
     let why = match token.chars().find(|c| !c.is_ascii_graphic()) {

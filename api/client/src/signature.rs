@@ -1,4 +1,4 @@
-//! For the receiver of an outgoing hook: checks that a request comes from the store, as Standard Webhooks describes.
+//! Verifies the signature of an outgoing hook's request, as specified by Standard Webhooks.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -9,46 +9,46 @@ use reqwest::header::HeaderMap;
 
 use crate::error::Error;
 
-/// How far a request's time may be from the receiver's. Whoever has recorded a request can replay it for so long.
+/// The maximum difference between a request's timestamp and the receiver's clock. It limits replay attacks.
 const TOLERANCE: Duration = Duration::from_secs(5 * 60);
 
-/// The secret of a hook.
+/// A hook's signing secret, with which a receiver verifies that requests come from the store.
 #[derive(Clone)]
 pub struct HookSecret(hmac::Key);
 
-/// Without the key.
+/// Omits the key.
 impl std::fmt::Debug for HookSecret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("HookSecret(…)")
     }
 }
 
-/// Why a request must not be believed.
+/// The reason why a hook request failed verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum BadSignature {
     #[error("the header {0} is missing or malformed")]
     Header(&'static str),
     #[error("no signature matches the request")]
     Mismatch,
-    #[error("the request's time is more than 5 minutes from now")]
+    #[error("the request's timestamp is more than 5 minutes from now")]
     Stale,
 }
 
 impl HookSecret {
-    /// Reads the `secret` that [`Client::put_hook`](crate::Client::put_hook) gave.
+    /// Parses the `secret` that [`Client::put_hook`](crate::Client::put_hook) returned.
     ///
     /// # Errors
-    /// [`Error::Invalid`] unless it is `whsec_` and a key in base64.
+    /// [`Error::Invalid`] unless the secret is `whsec_` followed by a key in base64.
     pub fn parse(secret: &str) -> Result<Self, Error> {
         let key = secret.strip_prefix("whsec_").and_then(|key| STANDARD.decode(key).ok());
         match key.filter(|key| !key.is_empty()) {
             Some(key) => Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, &key))),
-            None => Err(Error::Invalid("a hook's secret is whsec_ and a key in base64".into())),
+            None => Err(Error::Invalid("a hook secret must be whsec_ and a base64 key".into())),
         }
     }
 
-    /// Checks a request, and gives its `webhook-id`, by which repetitions are recognised. `body` is the bytes as they
-    /// came: JSON that was parsed and written again has another signature.
+    /// Verifies a request and returns its `webhook-id`, which you can use to detect duplicates. `body` must be the raw
+    /// bytes as received, because re-serialized JSON has a different signature.
     pub fn verify<'a>(&self, headers: &'a HeaderMap, body: &[u8], now: SystemTime) -> Result<&'a str, BadSignature> {
         let header = |name: &'static str| {
             let value = headers.get(name).and_then(|value| value.to_str().ok());
@@ -59,7 +59,7 @@ impl HookSecret {
             .parse()
             .map_err(|_| BadSignature::Header("webhook-timestamp"))?;
         let signed = [id.as_bytes(), b".", timestamp.as_bytes(), b".", body].concat();
-        // The body is hashed once, however many signatures a stranger lists.
+        // Hash the body only once, however many signatures an attacker lists.
         let expected = hmac::sign(&self.0, &signed);
         let matches = header("webhook-signature")?
             .split(' ')
@@ -80,7 +80,7 @@ impl HookSecret {
 mod tests {
     use super::*;
 
-    /// The bytes 0 to 31. Python's `hmac` made the signature.
+    /// A secret whose key is the bytes 0 to 31. The signature below was computed with Python's `hmac`.
     const SECRET: &str = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
     const SIGNATURE: &str = "v1,PJskHKV62pXjp82ic0/PpmIC4pQUCpH+rUMAFzrbX9M=";
     const BODY: &str = r#"{"type":"message"}"#;

@@ -1,9 +1,8 @@
-//! Sending over a WebSocket: many messages in flight on one connection. It outlives its connections: what was not
-//! answered on one is sent again on the next, to whichever node, under the same `client_id`, so that each message
-//! is in its room once.
+//! Sends many messages concurrently over one WebSocket. If the connection is lost, unanswered messages are sent again
+//! to any node with the same `client_id`, so each is stored only once.
 //!
-//! A [`Socket`] is the handle, `driver` the one task behind it, `connection` the frames, and `pending` what an
-//! answer means for a send, as plain functions.
+//! [`Socket`] is the handle, `driver` is its background task, `connection` reads and writes frames, and `pending`
+//! decides without IO what a response means for a send.
 
 mod connection;
 mod driver;
@@ -23,13 +22,13 @@ use crate::wire::{NewMessage, Post, Sent};
 use driver::Driver;
 use pending::Order;
 
-/// Sends in flight on one socket: what nodes read of one before they answer. One more waits for a place.
+/// The maximum number of sends in flight on one socket, which equals the nodes' limit. Further sends wait.
 const IN_FLIGHT_MAX: usize = 256;
-/// The contract's upper bound of `timeout_ms`.
+/// The API's upper bound for `timeout_ms`.
 const TIMEOUT_MAX: Duration = Duration::from_secs(60);
 
-/// See [`Client::socket`]. Cheap to clone; clones share the connection, which is closed when the last of them is
-/// dropped and everything is answered.
+/// A WebSocket for sending messages, created by [`Client::socket`]. It is cheap to clone. Clones share the connection,
+/// which closes once all of them are dropped and all sends have finished.
 #[derive(Debug, Clone)]
 pub struct Socket {
     orders: mpsc::Sender<Order>,
@@ -41,13 +40,13 @@ pub struct Socket {
 }
 
 impl Client {
-    /// A WebSocket to the leader, or to whichever node can be reached, for many sends in flight. It connects when
-    /// something is to be sent, and again whenever the connection is lost.
+    /// Creates a WebSocket for sending many messages concurrently. It connects on the first send, to the leader if
+    /// possible, and reconnects when the connection is lost.
     ///
     /// # Panics
-    /// Outside a Tokio runtime.
+    /// If called outside a Tokio runtime.
     pub fn socket(&self) -> Socket {
-        // Every order holds a place, so the channel is never full.
+        // Every order holds a semaphore permit, so the channel is never full.
         let (orders, received) = mpsc::channel(IN_FLIGHT_MAX);
         tokio::spawn(Driver::new(self.clone(), received).run());
         Socket {
@@ -62,21 +61,22 @@ impl Client {
 }
 
 impl Socket {
-    /// Sends a message. Without a `client_id` it gets a new one: that makes it safe to send again, and it is sent
-    /// again until it is answered or the client's deadline has passed. While 256 are in flight it waits for a place.
+    /// Sends a message, retrying until it gets a response or the client's deadline passes. A message without a
+    /// `client_id` gets a random one, which makes the retries safe. If 256 sends are in flight, the call waits for one
+    /// of them to finish.
     ///
-    /// Dropped before it is ready, the message may be sent all the same.
+    /// If you drop the future before it completes, the message may still be sent.
     ///
     /// # Errors
-    /// Those of [`Client::send`].
+    /// The same as for [`Client::send`].
     pub fn send(&self, room: &str, message: NewMessage) -> impl Future<Output = Result<Sent, Error>> + Send + 'static {
         self.post(room, message.into())
     }
 
-    /// The same with all that a message may have.
+    /// Like `send`, but also supports threads, mentions and files.
     ///
     /// # Errors
-    /// Those of [`Client::send`].
+    /// The same as for [`Client::send`].
     pub fn post(&self, room: &str, mut post: Post) -> impl Future<Output = Result<Sent, Error>> + Send + 'static {
         let this = self.clone();
         let client_id = post.client_id.get_or_insert_with(|| uuid::Uuid::new_v4().to_string());
@@ -93,7 +93,7 @@ impl Socket {
                 ..SendConditions::default()
             },
         };
-        let frame = serde_json::to_string(&request).expect("wire types have no keys but strings");
+        let frame = serde_json::to_string(&request).expect("wire types have only string keys");
         async move { this.order(id, client_id, frame).await }
     }
 
@@ -119,11 +119,11 @@ impl Socket {
             _place: place,
         };
         let gone = || Error::Unavailable {
-            detail: "the socket's task is gone".to_owned(),
+            detail: "the socket's background task is not running".to_owned(),
             problem: None,
         };
         self.orders.try_send(order).map_err(|_| gone())?;
-        // The handle is kept until the answer: without one the task would end.
+        // Keep the sender until the response arrives, because the task ends when all senders are dropped.
         let answer = answered.await;
         drop(self.orders);
         answer.unwrap_or_else(|_| {

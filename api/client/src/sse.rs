@@ -1,33 +1,33 @@
-//! Server-Sent Events as bytes: cuts what arrives, however it is split, into frames.
-//! After the WHATWG HTML standard, section 9.2.6, without `retry`.
+//! Decodes Server-Sent Events from bytes that arrive in arbitrary chunks. It follows the WHATWG HTML standard, section
+//! 9.2.6, but ignores `retry`.
 
-/// A frame that grows beyond this is an error: an event is one message, whose request body may be
-/// at most 4 MiB, with room for JSON's escapes.
+/// The maximum size of a frame. An event holds one message, whose request is at most 4 MiB; the rest allows for JSON
+/// escapes.
 const FRAME_BYTES_MAX: usize = 32 << 20;
 
 /// One dispatched event.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Frame {
-    /// `message` where the sender named none.
+    /// The event name, or `message` if the sender gave none.
     pub(crate) event: String,
     pub(crate) id: Option<String>,
     /// The data lines, joined by line feeds.
     pub(crate) data: String,
 }
 
-/// The frame is larger than any event of the contract.
+/// The error for a frame that is larger than any valid event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("an event is larger than {FRAME_BYTES_MAX} bytes")]
 pub(crate) struct TooLarge;
 
 #[derive(Debug, Default)]
 pub(crate) struct Decoder {
-    /// Received and not yet cut into lines; `..start` has been used.
+    /// The received bytes. Those before `start` have been consumed.
     buffer: Vec<u8>,
     start: usize,
-    /// Where the search for the end of the line goes on.
+    /// The offset at which the search for a line end resumes.
     searched: usize,
-    /// The last line ended with CR: a LF that follows belongs to it.
+    /// Whether the last line ended with CR, so that a following LF is part of that line end.
     after_cr: bool,
     first_line_done: bool,
     /// The frame that is being built.
@@ -45,8 +45,8 @@ impl Decoder {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// The next whole frame of what was pushed. A frame without data but with an id is given too,
-    /// because it moves the position.
+    /// Returns the next complete frame, if there is one. A frame with an id but no data is returned too, because it
+    /// advances the position.
     pub(crate) fn next(&mut self) -> Result<Option<Frame>, TooLarge> {
         while let Some(line) = self.next_line() {
             if line.is_empty() {
@@ -107,7 +107,7 @@ impl Decoder {
                 self.frame.data.push_str(value);
             }
             "id" if !value.contains('\0') => self.frame.id = Some(value.to_owned()),
-            // A comment (an empty name), or a field that is not known.
+            // Ignore comments (which have an empty name) and unknown fields.
             _ => {}
         }
     }
@@ -120,7 +120,7 @@ impl Decoder {
             }
             return Some(frame);
         }
-        // No event, but perhaps a position.
+        // A frame without data is not an event, but its id still advances the position.
         frame.id.is_some().then(|| Frame {
             event: "bookmark".to_owned(),
             ..frame
@@ -140,7 +140,7 @@ mod tests {
         }
     }
 
-    /// Decodes the text in pieces of so many bytes.
+    /// Decodes the text in chunks of `piece` bytes.
     fn decode(text: &str, piece: usize) -> Vec<Frame> {
         let mut decoder = Decoder::default();
         let mut frames = Vec::new();

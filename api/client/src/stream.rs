@@ -1,5 +1,5 @@
-//! A room's stream, or that of all rooms, that outlives its connections: it resumes on any node from the position of the
-//! last event that it gave, so that each event comes exactly once.
+//! Event streams of one room or of all the caller's rooms. After a lost connection, a stream resumes on any node from
+//! the position of the last event that it returned, so no event is missed.
 
 use std::time::{Duration, Instant};
 
@@ -16,22 +16,22 @@ use crate::wire::{Edited, Message, Problem, Redacted};
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
-/// Where a stream begins.
+/// The starting point of a stream.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum StreamFrom {
-    /// What happens from now on.
+    /// Only new events.
     #[default]
     Now,
-    /// First the messages after this seq, then what happens from now on.
+    /// The messages after this seq, followed by new events.
     AfterSeq(u64),
-    /// Everything after an earlier stream's position.
+    /// All events after a position from an earlier stream.
     Position(String),
 }
 
-/// Something that happened in the room.
+/// An event from a stream.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Event {
-    /// Resumes after this event, on any node; see [`StreamFrom::Position`].
+    /// The position from which to resume after this event, on any node. See [`StreamFrom::Position`].
     pub position: Option<String>,
     pub body: EventBody,
 }
@@ -39,20 +39,20 @@ pub struct Event {
 #[derive(Debug, Clone, PartialEq)]
 pub enum EventBody {
     Message(Box<Message>),
-    /// A message was given another text.
+    /// A message was edited.
     Edited(Box<Edited>),
-    /// A message's content was taken away.
+    /// A message's content was removed.
     Redacted(Box<Redacted>),
-    /// `member`, `room` and whatever later versions add.
+    /// Any other event, such as `member` or `room`, including those that later versions add.
     Change {
         event: String,
         data: serde_json::Value,
     },
-    /// Nothing happened; everything before the position was given.
+    /// A progress marker without content. All events up to its position have been delivered.
     Bookmark,
 }
 
-/// See [`Client::stream`] and [`Client::feed`].
+/// An event stream that reconnects automatically, created by [`Client::stream`] or [`Client::feed`].
 #[derive(Debug)]
 pub struct RoomStream {
     client: Client,
@@ -60,7 +60,7 @@ pub struct RoomStream {
     from: StreamFrom,
     position: Option<String>,
     connection: Option<Connection>,
-    /// Connections in a row that ended without giving anything.
+    /// The number of consecutive connections that ended without delivering a frame.
     barren: u32,
 }
 
@@ -73,22 +73,22 @@ struct Connection {
 }
 
 impl Client {
-    /// Follows a room. Nothing is asked before the first [`RoomStream::next`].
+    /// Follows the events of a room. No request is sent until [`RoomStream::next`] is called.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a name or a position that cannot be sent.
+    /// [`Error::Invalid`] if the room name or position is malformed.
     pub fn stream(&self, room: &str, from: StreamFrom) -> Result<RoomStream, Error> {
         self.follow(path(&["rooms", room, "stream"])?, from)
     }
 }
 
 impl Client {
-    /// Follows everything that concerns the caller, from all his rooms: behind the position of an overview, or from
-    /// now on. The events are those of a room, and `left`, `data` and `session`. After a reconnection an event may come
-    /// again; it always says what is so now.
+    /// Follows the events of all the caller's rooms, starting after `position` (usually from an overview) or from now.
+    /// Besides room events, the feed has personal events such as `left`, `data` and `session`. An event may be repeated
+    /// after a reconnection, which is harmless because it carries the current state.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a position that cannot be sent.
+    /// [`Error::Invalid`] if the position is malformed.
     pub fn feed(&self, position: Option<&str>) -> Result<RoomStream, Error> {
         let from = position.map_or(StreamFrom::Now, |position| StreamFrom::Position(position.to_owned()));
         self.follow(path(&["stream"])?, from)
@@ -97,7 +97,7 @@ impl Client {
     pub(crate) fn follow(&self, path: String, from: StreamFrom) -> Result<RoomStream, Error> {
         let position = match &from {
             StreamFrom::Position(position) => {
-                HeaderValue::from_str(position).map_err(|_| Error::Invalid(format!("position {position:?}")))?;
+                HeaderValue::from_str(position).map_err(|_| Error::Invalid(format!("bad position {position:?}")))?;
                 Some(position.clone())
             }
             _ => None,
@@ -114,14 +114,15 @@ impl Client {
 }
 
 impl RoomStream {
-    /// The next event; each is given once, across reconnections and nodes. Dropping the future
-    /// before it is ready loses nothing.
+    /// Returns the next event. A room's stream returns each event exactly once, even across reconnections to other
+    /// nodes. This method is cancel safe.
     ///
     /// # Errors
-    /// [`Error::Unavailable`] when no node has opened the stream within the client's deadline: the
-    /// next call tries again from the same position. [`Error::Refused`] ends the stream: the room
-    /// is gone or closed to the caller, or (410 `position_expired`) the position is older than
-    /// what is kept.
+    /// [`Error::Unavailable`] if no node opened the stream within the client's deadline. Call this method again to
+    /// retry from the same position.
+    ///
+    /// [`Error::Refused`] ends the stream. The room was deleted, the caller may no longer read it, or the position has
+    /// expired (410 `position_expired`).
     pub async fn next(&mut self) -> Result<Event, Error> {
         loop {
             let connection = match &mut self.connection {
@@ -143,21 +144,21 @@ impl RoomStream {
             let idle = self.client.options.stream_idle;
             match tokio::time::timeout(idle, connection.response.chunk()).await {
                 Ok(Ok(Some(bytes))) => connection.decoder.push(&bytes),
-                // The end, an error or silence: half a frame is dropped with the connection, and
-                // comes again whole on the next one.
+                // The connection ended, failed or went silent. A partial frame is discarded, and the next connection
+                // sends it again.
                 Ok(Ok(None) | Err(_)) | Err(_) => self.disconnect(),
             }
         }
     }
 
-    /// Where the stream stands: everything up to here was given. None before the first event.
+    /// Returns the position up to which all events have been returned, or `None` if it is not known yet.
     pub fn position(&self) -> Option<&str> {
         self.position.as_deref()
     }
 
     async fn connect(&mut self) -> Result<Connection, Error> {
         if self.barren > 0 {
-            // A node that accepts streams only to drop them must not be asked in a tight loop.
+            // Back off, to avoid a tight loop with a node that accepts streams and drops them at once.
             tokio::time::sleep(backoff(self.barren, rand::random_range(0.0..=1.0))).await;
         }
         let after = match (&self.position, &self.from) {
@@ -167,12 +168,12 @@ impl RoomStream {
         let mut request = Request::read(with_query(self.path.clone(), &[("after", after)]))
             .header(ACCEPT, HeaderValue::from_static("text/event-stream"));
         if let Some(position) = &self.position {
-            let value = HeaderValue::from_str(position).map_err(|_| bad(format!("position {position:?}")))?;
+            let value = HeaderValue::from_str(position).map_err(|_| bad(format!("bad position {position:?}")))?;
             request = request.header(LAST_EVENT_ID, value);
         }
         let opened = self.client.open(&request).await?;
         if self.position.is_none() && self.from == StreamFrom::Now {
-            // "Now" is when the first connection began, also if it breaks before its first event.
+            // Remember where the first connection started, in case it breaks before its first event.
             let began = opened.response.headers().get("x-quorate-position");
             self.position = began.and_then(|value| value.to_str().ok()).map(str::to_owned);
         }
@@ -197,7 +198,7 @@ impl RoomStream {
         }
     }
 
-    /// Turns a frame into an event; none where the frame only moves the stream.
+    /// Converts a frame to an event. Returns `None` for a frame that only triggers a reconnect.
     fn accept(&mut self, frame: Frame) -> Result<Option<Event>, Error> {
         let body = match frame.event.as_str() {
             "message" => EventBody::Message(data(&frame)?),
@@ -208,7 +209,7 @@ impl RoomStream {
                 self.connection = None;
                 return Err(Error::Refused(Box::new(expired(&frame.data))));
             }
-            // The node dropped us because we read too slowly, and says so: resume.
+            // The node is closing the stream because this client reads too slowly. Reconnect and resume.
             "slow_consumer" => {
                 self.disconnect();
                 return Ok(None);
@@ -236,13 +237,13 @@ fn bad(detail: String) -> Error {
     Error::BadResponse { detail, write: false }
 }
 
-/// An `expired` event in the words of the 410 that a new connection would get.
+/// Converts an `expired` event to the 410 problem that a new connection would get.
 fn expired(data: &str) -> Problem {
     Problem {
         type_: "about:blank".into(),
         title: "Gone".into(),
         status: 410,
-        detail: format!("the stream's position is older than what is kept: {data}"),
+        detail: format!("the stream's position has expired: {data}"),
         code: "position_expired".into(),
         request_id: String::new(),
         retryable: false,

@@ -1,4 +1,4 @@
-//! A small HTTP server whose answers a test writes by hand.
+//! A small fake HTTP node whose responses are scripted by each test.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -6,25 +6,25 @@ use std::sync::{Arc, Mutex};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
-/// What a client sent.
+/// A request that the fake node received.
 #[derive(Debug, Clone)]
 pub(crate) struct Received {
     pub(crate) method: String,
     pub(crate) path: String,
-    /// Names in lower case.
+    /// The headers, with names in lower case.
     pub(crate) headers: BTreeMap<String, String>,
     pub(crate) body: String,
 }
 
-/// What the server does about it.
+/// The fake node's reaction to a request.
 pub(crate) enum Reply {
-    /// Status, headers, body; then the connection is closed.
+    /// Sends a status, headers and body, then closes the connection.
     Whole(u16, Vec<(&'static str, String)>, String),
-    /// An event stream of these pieces, then the end of the connection.
+    /// Sends headers and these chunks as an event stream, then closes the connection.
     Stream(Vec<(&'static str, String)>, Vec<String>),
-    /// An event stream of these pieces that stays open.
+    /// Sends these chunks as an event stream, and keeps the connection open.
     Open(Vec<String>),
-    /// Closes the connection without a word.
+    /// Closes the connection without responding.
     Close,
     /// Never answers.
     Silence,
@@ -78,7 +78,7 @@ impl Drop for FakeNode {
     }
 }
 
-/// A URL on which nothing listens, nor will: the port is held until the process ends.
+/// Returns a URL that refuses connections. Its port stays reserved until the process exits.
 pub(crate) async fn dead_url() -> String {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -138,7 +138,7 @@ async fn read_request(socket: &mut TcpStream) -> Option<Received> {
 }
 
 async fn perform(socket: &mut TcpStream, reply: Reply) {
-    // A client that has gone away is part of some tests.
+    // Ignore write errors, because some tests disconnect the client on purpose.
     let _ = match reply {
         Reply::Whole(status, headers, body) => {
             let mut text = format!(

@@ -1,5 +1,5 @@
-//! What a client needs to speak with nodes at `https://` addresses: whom it trusts ([`Trust`]), and what is wrong when
-//! they do not come together ([`explain`]). Nodes use the same to read certificates and keys ([`pem`]).
+//! TLS for `https://` endpoints: the trusted certificate authorities ([`Trust`]), and readable messages for failed
+//! handshakes ([`explain`]). Nodes also use this module to read certificates and keys ([`pem`]).
 
 pub mod pem;
 mod words;
@@ -23,10 +23,10 @@ use crate::error::Error;
 pub use words::explain;
 pub(crate) use words::is_untrusted;
 
-/// HTTP/1.1, in which a connection carries one request at a time: a request that hangs holds up no other.
+/// The ALPN name of HTTP/1.1. With one request per connection at a time, a request that hangs cannot block others.
 pub const HTTP1: &[u8] = b"http/1.1";
 
-/// Whose certificates a client believes. Cheap to clone.
+/// The certificate authorities (CAs) that a client trusts. It is cheap to clone.
 #[derive(Clone)]
 pub struct Trust(Arc<ClientConfig>);
 
@@ -37,18 +37,18 @@ impl fmt::Debug for Trust {
 }
 
 impl Trust {
-    /// The authorities (CAs) that this machine trusts.
+    /// Trusts the system's certificate authorities.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if it has none.
+    /// [`Error::Invalid`] if the system has none.
     pub fn system() -> Result<Self, Error> {
         Self::system_and(&[])
     }
 
-    /// Only the authorities whose certificates are in the content of a PEM file, such as the `ca.crt` of `quorate cert`.
+    /// Trusts only the CAs in `pem`, which is the content of a PEM file such as the `ca.crt` from `quorate cert`.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if there is none in it.
+    /// [`Error::Invalid`] if `pem` contains no valid certificate.
     pub fn only(pem: &[u8]) -> Result<Self, Error> {
         let mut roots = RootCertStore::empty();
         for certificate in pem::certificates(pem).map_err(Error::Invalid)? {
@@ -60,10 +60,10 @@ impl Trust {
         Ok(Self::of(config.with_root_certificates(roots).with_no_client_auth()))
     }
 
-    /// The authorities that this machine trusts, and those of the content of a PEM file, which may be empty.
+    /// Trusts the system's CAs and those in `pem`, which is the content of a PEM file and may be empty.
     ///
     /// # Errors
-    /// [`Error::Invalid`] if there is none at all.
+    /// [`Error::Invalid`] if `pem` is malformed, or if there is no CA at all.
     pub fn system_and(pem: &[u8]) -> Result<Self, Error> {
         let more = match pem.is_empty() {
             true => Vec::new(),
@@ -72,7 +72,7 @@ impl Trust {
         let verifier: Arc<dyn ServerCertVerifier> =
             Arc::new(Verifier::new_with_extra_roots(more, provider()).map_err(|error| {
                 Error::Invalid(format!(
-                    "this machine trusts no authority for https ({error}): name the cluster's with --ca-file"
+                    "this machine has no trusted CA for https ({error}): pass the cluster's CA with --ca-file"
                 ))
             })?);
         let config = ClientConfig::builder_with_provider(provider())
@@ -87,7 +87,7 @@ impl Trust {
         Self(Arc::new(config))
     }
 
-    /// For a client of another library, which is to speak this protocol (ALPN).
+    /// Returns a rustls configuration for use with another library, offering `protocol` through ALPN.
     pub fn config(&self, protocol: &[u8]) -> ClientConfig {
         let mut config = (*self.0).clone();
         config.alpn_protocols = vec![protocol.to_vec()];
@@ -99,18 +99,18 @@ fn invalid(error: rustls::Error) -> Error {
     Error::Invalid(words::said(&error))
 }
 
-/// The one provider of cryptography that there is in this program.
+/// Returns the cryptography provider that all of Quorate uses.
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(aws_lc_rs::default_provider())
 }
 
-/// A connection to a node, encrypted or not.
+/// A connection to a node, with or without TLS.
 pub type Line = Either<TcpStream, TlsStream<TcpStream>>;
 
-/// Connects to the node of a client URL, and encrypts if the URL says so. The caller bounds the time.
+/// Connects to a node's client URL, with TLS if the URL is `https://`. The caller must apply a time-out.
 ///
 /// # Errors
-/// When nobody answers, or not as the URL says; [`explain`] knows the words.
+/// Fails if the URL is invalid, or the connection or handshake fails. [`explain`] describes TLS failures.
 pub async fn dial(url: &str, trust: Option<&Trust>) -> io::Result<Line> {
     let wrong = |why: String| io::Error::new(io::ErrorKind::InvalidInput, why);
     let url = Url::parse(url).map_err(|error| wrong(format!("not a URL: {error}")))?;

@@ -1,4 +1,4 @@
-//! The bytes of an upload: read piece by piece, and from the beginning for each attempt.
+//! The data of an upload, which is streamed in chunks and restarted for each attempt.
 
 use std::io;
 use std::path::PathBuf;
@@ -14,14 +14,15 @@ use tokio_util::io::ReaderStream;
 use crate::error::Error;
 
 const PIECE_BYTES: usize = 128 << 10;
-/// For the sockets' buffers to drain over a slow line, and for the nodes to sync the file.
+/// The extra time allowed for socket buffers to drain over a slow network and for the nodes to sync the file.
 const SETTLING: Duration = Duration::from_secs(60);
-/// The node copies a file to the others when it has all of it: at this rate it is still waited for.
+/// The slowest expected rate at which a node copies a complete file to the others. The time-out allows for it.
 const COPIED_BYTES_PER_S: u64 = 1 << 20;
-/// The deadline stands still for so many attempts, so that an upload which always fails near its end is given up.
+/// The number of attempts whose transfer time does not count towards the deadline. The limit ensures that an upload
+/// which always fails near its end is eventually abandoned.
 const FREE_ATTEMPTS_MAX: u32 = 4;
 
-/// What [`crate::Client::upload`] sends.
+/// The content and name of a file for [`crate::Client::upload`].
 #[derive(Debug, Clone)]
 pub struct Upload {
     source: Source,
@@ -42,10 +43,10 @@ impl Upload {
         Self::new(bytes.len() as u64, Source::Memory(bytes))
     }
 
-    /// A file on this machine, under its own name. It must not change until the upload has ended.
+    /// Prepares to upload a local file under its file name. The file must not change until the upload has ended.
     ///
     /// # Errors
-    /// It is missing, or no regular file: a pipe could not be read again for another node.
+    /// Fails if the file is missing or is not a regular file. A pipe could not be read again for a retry.
     pub async fn of_path(path: impl Into<PathBuf>) -> io::Result<Self> {
         let path = path.into();
         let metadata = tokio::fs::metadata(&path).await?;
@@ -65,7 +66,7 @@ impl Upload {
         }
     }
 
-    /// The name that readers see.
+    /// Sets the file name that other users see.
     pub fn named(self, name: Option<String>) -> Self {
         Self { name, ..self }
     }
@@ -74,7 +75,7 @@ impl Upload {
         self.bytes
     }
 
-    /// How many bytes are sent. Begins again with each attempt.
+    /// Returns a receiver for the number of bytes sent so far. The count restarts with each attempt.
     pub fn progress(&self) -> watch::Receiver<u64> {
         self.progress.subscribe()
     }
@@ -92,25 +93,25 @@ impl Upload {
     }
 }
 
-/// One call, with all its attempts.
+/// The state of one upload call, shared by all its attempts.
 #[derive(Debug)]
 pub(crate) struct Uploading {
     pub(crate) upload: Upload,
-    /// Held for a few instructions, never across an await.
+    /// Locked only briefly, never across an await.
     flow: Mutex<Flow>,
 }
 
 #[derive(Debug)]
 struct Flow {
-    /// Those that have sent anything.
+    /// The number of attempts that have sent any data.
     attempts: u32,
-    /// When a connection last took a piece.
+    /// The last time that a connection accepted a chunk.
     moved: Instant,
     was_whole: bool,
 }
 
 impl Uploading {
-    /// For a new attempt.
+    /// Returns a request body that reads from the start, for a new attempt.
     pub(crate) async fn body(self: &Arc<Self>) -> Result<reqwest::Body, Error> {
         let reader: Box<dyn AsyncRead + Send + Unpin> = match &self.upload.source {
             Source::Memory(bytes) => Box::new(io::Cursor::new(bytes.clone())),
@@ -118,7 +119,7 @@ impl Uploading {
                 let unreadable = |error| Error::Invalid(format!("failed to read {}: {error}", path.display()));
                 let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
                 if file.metadata().await.map_err(unreadable)?.len() < self.upload.bytes {
-                    return Err(unreadable(io::Error::other("it has become shorter")));
+                    return Err(unreadable(io::Error::other("the file shrank during the upload")));
                 }
                 Box::new(file)
             }
@@ -135,7 +136,7 @@ impl Uploading {
         })))
     }
 
-    /// Ends when nothing has moved for the time, and for what the last piece may need.
+    /// Waits until no data has been sent for `time`, plus the time that the nodes may need after the last chunk.
     pub(crate) async fn stalled(&self, time: Duration) {
         let mut since = Instant::now();
         loop {
@@ -148,7 +149,7 @@ impl Uploading {
         }
     }
 
-    /// How much of an attempt's time does not count against the deadline.
+    /// Returns the part of an attempt's duration that does not count towards the deadline.
     pub(crate) fn free_time(&self, attempt_began: Instant) -> Duration {
         let flow = self.flow();
         match flow.attempts <= FREE_ATTEMPTS_MAX && flow.moved > attempt_began {
@@ -157,7 +158,7 @@ impl Uploading {
         }
     }
 
-    /// Whether a node may have got all of it. Of a part it makes no file.
+    /// Returns whether any attempt sent the whole file. A partial upload never creates a file.
     pub(crate) fn was_whole(&self) -> bool {
         self.flow().was_whole
     }

@@ -1,4 +1,4 @@
-//! The state of a lock or an election, again after each change, across failovers.
+//! Follows the state of a lock or an election, across failovers.
 
 use std::marker::PhantomData;
 
@@ -10,7 +10,7 @@ use crate::path::path;
 use crate::stream::{EventBody, RoomStream, StreamFrom};
 use crate::wire::{Election, LockStatus};
 
-/// See [`Client::watch_lock`] and [`Client::watch_election`].
+/// A watcher of a lock or an election, created by [`Client::watch_lock`] or [`Client::watch_election`].
 #[derive(Debug)]
 pub struct Watch<T> {
     stream: RoomStream,
@@ -18,7 +18,7 @@ pub struct Watch<T> {
     state: PhantomData<fn() -> T>,
 }
 
-/// Nothing is asked before the first [`Watch::next`]. A name that cannot be sent is [`Error::Invalid`].
+/// These methods send no request until [`Watch::next`] is called. They return [`Error::Invalid`] for a malformed name.
 impl Client {
     pub fn watch_lock(&self, lock: &str) -> Result<Watch<LockStatus>, Error> {
         self.watch(path(&["locks", lock, "stream"])?, "lock")
@@ -38,11 +38,11 @@ impl Client {
 }
 
 impl<T: DeserializeOwned> Watch<T> {
-    /// The present state the first time, then the next one. States in between may be left out, and a state comes again
-    /// after a reconnection. Dropping the future before it is ready loses nothing.
+    /// Returns the current state on the first call, and then waits for the next state. Intermediate states may be
+    /// skipped, and a state is repeated after a reconnection. This method is cancel safe.
     ///
     /// # Errors
-    /// Those of [`RoomStream::next`]: after [`Error::Unavailable`], call it again.
+    /// The same as for [`RoomStream::next`]. After [`Error::Unavailable`], call this method again.
     pub async fn next(&mut self) -> Result<T, Error> {
         loop {
             if let EventBody::Change { event, data } = self.stream.next().await?.body

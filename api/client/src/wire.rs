@@ -1,5 +1,5 @@
-//! The JSON bodies of the contract (docs/API.md), shared by the server and the client.
-//! Optional fields are absent, never null. Requests refuse unknown fields; answers may gain some.
+//! The JSON bodies of the HTTP API (docs/API.md), shared by the server and the client. Optional fields are absent,
+//! never null. Unknown fields in requests are refused, and responses may gain fields in later versions.
 
 pub mod events;
 pub mod schema;
@@ -10,10 +10,10 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 pub use crate::calls::*;
 
-/// Attributes: any JSON object.
+/// Application-defined attributes: any JSON object.
 pub type Attributes = serde_json::Map<String, serde_json::Value>;
 
-/// RFC 9457, as every error of the API is written.
+/// The body of every error response, in the format of RFC 9457.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Problem {
     #[serde(rename = "type")]
@@ -24,11 +24,11 @@ pub struct Problem {
     pub code: String,
     pub request_id: String,
     pub retryable: bool,
-    /// `not_applied` or `unknown`.
+    /// Whether the request took effect: `not_applied` or `unknown`.
     pub outcome: String,
 }
 
-/// Reads an optional field of a request: absent is none (by `default`), null is an error.
+/// Deserializes an optional request field and rejects null. With `default`, an absent field becomes `None`.
 pub(crate) fn present<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
 where
     D: Deserializer<'de>,
@@ -37,7 +37,8 @@ where
     T::deserialize(deserializer).map(Some)
 }
 
-/// An enum of plain words is read from a string only: serde's own would also take `{"word": null}`.
+/// Implements `TryFrom<String>` for an enum, so that only a string is accepted. Serde's derive would also accept
+/// `{"word": null}`.
 macro_rules! word {
     ($name:ident { $($word:literal => $variant:ident),* }) => {
         impl TryFrom<String> for $name {
@@ -46,7 +47,7 @@ macro_rules! word {
             fn try_from(word: String) -> Result<Self, String> {
                 match word.as_str() {
                     $($word => Ok(Self::$variant),)*
-                    // Only its beginning, because the word may be as large as a whole request.
+                    // Quote only the start of the word, which may be as large as a whole request.
                     _ => Err(format!("{:?} is none of {}", &word[..word.floor_char_boundary(64)], [$($word),*].join(", "))),
                 }
             }

@@ -1,8 +1,7 @@
-//! `failover`: how long nobody's write is acknowledged when the leader goes, and whether all that was is still there.
+//! `failover`: measures how long writes stall when the leader is lost, and checks that no acknowledged write is lost.
 //!
-//! Sends are due at a constant rate, to each node in turn, and nobody waits for anybody: the gap is between two
-//! acknowledgements that follow each other, whoever was given them, and a request that hangs at a dead
-//! node does not widen it.
+//! Sends are due at a constant rate, go to each node in turn, and do not wait for each other. A gap is the time between
+//! two consecutive acknowledgements of any requests, so a request that hangs at a dead node does not widen it.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -22,43 +21,44 @@ use crate::live::Live;
 use crate::plan::RATE_MAX;
 use crate::target::{Call, Fault};
 
-/// Rounds of one run: each takes seconds, and what is acknowledged is kept until the end.
+/// The maximum number of rounds. Each takes seconds, and all acknowledgements stay in memory until the end.
 pub const ROUNDS_MAX: usize = 1000;
-/// Acknowledgements that are kept: 24 bytes each. A run whose rate and time could come to more ends early and says so.
+/// The maximum number of stored acknowledgements, at 24 bytes each. A run that reaches it fails after that round.
 const ACKNOWLEDGED_MAX: usize = 50_000_000;
-/// Requests under way. What is due beyond that is not sent, and counted: the nodes do not answer then, and
-/// more would only be more that hangs.
+/// The maximum number of requests in flight. Further requests are counted but not sent, because the nodes are not
+/// responding and they would only hang too.
 const IN_FLIGHT_MAX: usize = 4096;
-/// How often the cluster is asked who leads, while that is waited for.
+/// The pause between polls while waiting for a leader or for the nodes to be ready.
 const ASK_PAUSE: Duration = Duration::from_millis(50);
-/// A node that is paused takes the question and does not answer: then another is asked.
+/// The time-out of one poll. A paused node accepts the request but never responds, so another node must be tried.
 const ASK_WITHIN: Duration = Duration::from_secs(1);
-/// Of a page when everything is read back, the contract's largest.
+/// The page size for reading back, which is the largest that the API allows.
 const PAGE: u32 = 500;
 const TOLD_MAX: usize = 10;
 
-/// What makes the leader go, and come back.
+/// Takes the leader out of service and restores it.
 pub trait Disturber: Send + Sync {
-    /// Has the leader go. Returns when that is under way; the gap is found by itself.
+    /// Starts to take the leader out of service. It need not wait for the effect, because the gap is measured
+    /// separately.
     fn disturb(&self, leader: u64) -> impl Future<Output = Result<()>> + Send;
 
-    /// Brings back what went.
+    /// Restores the node that was taken out of service.
     fn mend(&self, leader: u64) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// The run, and its bounds.
+/// The settings of a failover run.
 #[derive(Debug)]
 pub struct Failover {
     pub http: Arc<Http>,
     pub stage: Arc<Stage>,
     pub rounds: usize,
-    /// Sends a second; also the resolution of the gaps.
+    /// Sends per second. This also sets the resolution of the measured gaps.
     pub per_second: f64,
-    /// Before each disturbance, all being well, and after the cluster is whole again.
+    /// The length of the undisturbed periods before each disturbance and after each recovery.
     pub calm: Duration,
-    /// Until writes are acknowledged again, and until all nodes are ready again.
+    /// The time limit for writes to be acknowledged again, and for all nodes to be ready again.
     pub recover_within: Duration,
-    /// Of one request.
+    /// The time-out of one request.
     pub answer_within: Duration,
 }
 
@@ -66,11 +66,11 @@ pub struct Failover {
 pub struct Round {
     pub leader_before: u64,
     pub leader_after: u64,
-    /// The longest time without an acknowledged write, from the disturbance until the calm after it.
+    /// The longest time without an acknowledged write, from the disturbance to the end of the calm period after it.
     pub gap_ms: f64,
-    /// The same while what went came back.
+    /// The longest time without an acknowledged write while the old leader was being restored.
     pub mend_gap_ms: f64,
-    /// Terms that began in this round: 1 is one election.
+    /// The number of terms that began in this round. 1 means a single election.
     pub terms: u64,
 }
 
@@ -79,26 +79,26 @@ pub struct FailoverReport {
     pub rounds: Vec<Round>,
     pub median_gap_ms: f64,
     pub max_gap_ms: f64,
-    /// The longest gap while nothing was disturbed: what the others are to be compared with.
+    /// The longest gap without any disturbance, as a baseline for the other gaps.
     pub calm_gap_ms: f64,
     pub acknowledged: u64,
     pub errors: BTreeMap<String, u64>,
-    /// Were due while too many were under way.
+    /// The number of sends that were skipped because too many were in flight.
     pub not_started: u64,
-    /// Acknowledged, and not there at the end.
+    /// The number of acknowledged messages that were missing or wrong at the end.
     pub lost: u64,
-    /// There, though never acknowledged: their outcome was unknown.
+    /// The number of messages that were stored but never acknowledged. Their outcome was unknown to the sender.
     pub unacknowledged: u64,
     pub told: Vec<String>,
 }
 
-/// What the senders have seen.
+/// The state shared by all sending tasks.
 #[derive(Debug)]
 struct Board {
     senders: Senders,
     answer_within: Duration,
     live: Arc<Live>,
-    /// Held for one record, never across an await.
+    /// Locked only briefly, never across an await.
     seen: Mutex<Seen>,
 }
 
@@ -106,7 +106,7 @@ struct Board {
 struct Seen {
     acknowledged: Vec<Placed>,
     last: Instant,
-    /// Since it was last taken.
+    /// The longest gap since the last call of `take_gap`.
     gap: Duration,
     errors: BTreeMap<String, u64>,
     not_started: u64,
@@ -138,15 +138,15 @@ impl Board {
         }
     }
 
-    /// The longest gap since this was last asked, up to now.
+    /// Returns the longest gap since the previous call, and resets it.
     fn take_gap(&self) -> Duration {
         let mut seen = self.seen();
-        // One that has not ended yet is as long as it is by now.
+        // Include the gap that is still open.
         let open = Instant::now() - seen.last;
         std::mem::take(&mut seen.gap).max(open)
     }
 
-    /// Waits for an acknowledgement that comes after this moment.
+    /// Waits for an acknowledgement that arrives after `moment`.
     async fn acknowledged_after(&self, moment: Instant) {
         while self.seen().last <= moment {
             sleep(Duration::from_millis(1)).await;
@@ -163,7 +163,7 @@ impl Seen {
 
 impl Failover {
     /// # Errors
-    /// If a round does not end as it must: the disturber fails, nobody leads or is ready again in time.
+    /// Fails if the disturber fails, or if a new leader is not elected or the nodes are not ready in time.
     pub async fn run<D: Disturber>(
         self,
         disturber: &D,
@@ -172,14 +172,14 @@ impl Failover {
     ) -> Result<FailoverReport> {
         ensure!(
             (1..=ROUNDS_MAX).contains(&self.rounds),
-            "rounds: from 1 to {ROUNDS_MAX}"
+            "the number of rounds must be from 1 to {ROUNDS_MAX}"
         );
         ensure!(
             self.per_second >= 10.0 && self.per_second <= RATE_MAX,
-            "the rate: from 10 to {RATE_MAX} a second"
+            "the rate must be from 10 to {RATE_MAX} per second"
         );
         let board = Arc::new(Board {
-            // With keys nothing would be gained: nothing is repeated.
+            // Nothing is retried, so idempotency keys are not needed.
             senders: Senders::new(Door::Http(self.http.clone()), self.stage.clone(), false, false),
             answer_within: self.answer_within,
             live,
@@ -210,7 +210,7 @@ impl Failover {
         timeout(self.recover_within, board.acknowledged_after(Instant::now()))
             .await
             .context("no send was acknowledged at all")?;
-        // Connections are opened now.
+        // Do not measure the time in which the connections are opened.
         sleep(self.calm).await;
         board.take_gap();
         for _ in 0..self.rounds {
@@ -221,7 +221,7 @@ impl Failover {
             rounds.push(round);
             ensure!(
                 board.seen().acknowledged.len() < ACKNOWLEDGED_MAX,
-                "more than {ACKNOWLEDGED_MAX} messages were acknowledged: fewer rounds, or a lower rate"
+                "more than {ACKNOWLEDGED_MAX} messages were acknowledged: use fewer rounds or a lower rate"
             );
         }
         Ok((rounds, calm_gap))
@@ -252,7 +252,7 @@ impl Failover {
         })
     }
 
-    /// Who leads in which term, once somebody other than `not` does.
+    /// Waits for a leader other than `not`, and returns its id and term.
     async fn leader(&self, until: Instant, not: Option<u64>) -> Result<(u64, u64)> {
         let client = self.stage.client().with_times(ASK_WITHIN, ASK_WITHIN / 2);
         loop {
@@ -264,8 +264,8 @@ impl Failover {
             }
             if Instant::now() >= until {
                 match not {
-                    Some(old) => bail!("nobody but node {old} leads within {:?}", self.recover_within),
-                    None => bail!("nobody leads within {:?}", self.recover_within),
+                    Some(old) => bail!("no node took over from node {old} within {:?}", self.recover_within),
+                    None => bail!("no leader was elected within {:?}", self.recover_within),
                 }
             }
             sleep(ASK_PAUSE).await;
@@ -310,7 +310,7 @@ impl Failover {
         })
     }
 
-    /// Reads all rooms to their ends, and compares them with all that was acknowledged.
+    /// Reads the whole history of every room and compares it with the acknowledged messages.
     async fn compare(&self, board: &Board) -> Result<Found> {
         let mut by_room: BTreeMap<usize, BTreeMap<u64, u64>> = BTreeMap::new();
         let mut found = Found::default();
@@ -332,7 +332,7 @@ impl Failover {
                     let text = message.text.as_deref().unwrap_or_default();
                     match expected.remove(&message.seq) {
                         Some(number) if board.senders.texts.is(text, number) => {}
-                        Some(_) => found.lost(format!("message {} of {name} is another", message.seq)),
+                        Some(_) => found.lost(format!("message {} of {name} has the wrong text", message.seq)),
                         None => found.unacknowledged += 1,
                     }
                     after = message.seq;
@@ -342,7 +342,7 @@ impl Failover {
                 }
             }
             for seq in expected.keys() {
-                found.lost(format!("message {seq} of {name} was acknowledged and is not there"));
+                found.lost(format!("message {seq} of {name} was acknowledged but is missing"));
             }
         }
         Ok(found)
@@ -365,7 +365,7 @@ impl Found {
     }
 }
 
-/// Sends at the rate until it is stopped, then waits for what is under way.
+/// Sends at the given rate until stopped, then waits for the requests in flight.
 async fn send_all(board: Arc<Board>, per_second: f64, stopped: watch::Receiver<bool>) {
     let begun = Instant::now();
     let mut under_way = JoinSet::new();
@@ -386,7 +386,7 @@ async fn send_all(board: Arc<Board>, per_second: f64, stopped: watch::Receiver<b
     under_way.join_all().await;
 }
 
-/// Of sorted numbers: the middle one, or what lies between the two in the middle.
+/// Returns the median of sorted numbers, or 0 if there are none.
 fn median(sorted: &[f64]) -> f64 {
     match sorted.len() {
         0 => 0.0,

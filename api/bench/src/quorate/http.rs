@@ -1,5 +1,5 @@
-//! Requests that cost the generator little: what can be prepared is, nothing is retried, and an answer's body is
-//! read but parsed only where the workload needs it.
+//! A low-overhead HTTP client for the workloads. URLs and headers are prepared in advance and nothing is retried.
+//! Response bodies are always read, but parsed only if the workload needs them.
 
 use std::time::Duration;
 
@@ -18,42 +18,42 @@ use super::stage::Stage;
 use crate::plan::CLIENTS_MAX;
 use crate::target::Fault;
 
-/// A node that does not take a connection within this time is not there.
+/// The connect time-out. A node that exceeds it counts as unreachable.
 pub(crate) const CONNECT_WITHIN: Duration = Duration::from_secs(2);
-/// The code of a request for which no node took a connection.
+/// The error code for a request that could not connect.
 pub(crate) const NO_CONNECTION: &str = "no_connection";
-/// The code of a request whose connection ended before its answer came.
+/// The error code for a request whose connection closed before the response arrived.
 pub(crate) const CONNECTION_LOST: &str = "connection_lost";
 /// Everything outside RFC 3986's unreserved characters.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// How requests reach a node.
+/// The HTTP version to use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     /// A connection carries one request at a time.
     Http1,
-    /// A connection carries many.
+    /// A connection carries many requests at a time.
     Http2,
 }
 
-/// Which nodes, as whom, and over how many connections.
+/// The nodes, credentials and connections that a run uses.
 #[derive(Debug, Clone)]
 pub struct Wiring {
-    /// Client URLs; clients are spread over them.
+    /// The client URLs of the nodes. Clients are spread over them.
     pub nodes: Vec<String>,
     pub token: Option<String>,
-    /// Whom all act as in open mode who act as nobody else.
+    /// The user to act as in open mode, for requests that name no other user.
     pub user: Option<String>,
     pub protocol: Protocol,
-    /// At most so many. HTTP/1.1: whoever finds all taken waits, as at a pool. HTTP/2: exactly so many to
-    /// each node.
+    /// For HTTP/1.1, the maximum number of connections; a request waits if all are busy. For HTTP/2, the exact number
+    /// of connections to each node.
     pub connections: usize,
 }
 
 #[derive(Debug)]
 pub struct Http {
     nodes: Vec<Url>,
-    /// One for HTTP/1.1, which opens connections as they are needed; one a connection for HTTP/2.
+    /// For HTTP/1.1, a single client that opens connections as needed. For HTTP/2, one client per connection.
     clients: Vec<reqwest::Client>,
     room: Semaphore,
     headers: HeaderMap,
@@ -61,7 +61,7 @@ pub struct Http {
     trust: Option<Trust>,
 }
 
-/// An answer with status and body; whether it is a success is judged by [`Http::expect`].
+/// The status and body of a response, successful or not.
 struct Answer {
     status: StatusCode,
     body: Bytes,
@@ -69,24 +69,24 @@ struct Answer {
 
 impl Http {
     /// # Errors
-    /// For a URL or a token that cannot be sent, or no node, or no connection.
+    /// Fails if a URL or the token is invalid, there are no nodes, or the number of connections is out of range.
     pub fn new(wiring: &Wiring) -> Result<Self> {
         Self::trusting(wiring, None)
     }
 
-    /// The same for nodes at `https://` addresses; none: the authorities that this machine trusts.
+    /// Like `new`, but verifies `https://` nodes against `trust`. `None` uses the system's certificate authorities.
     ///
     /// # Errors
-    /// Those of [`Http::new`].
+    /// The same as for [`Http::new`].
     pub fn trusting(wiring: &Wiring, trust: Option<&Trust>) -> Result<Self> {
-        ensure!(!wiring.nodes.is_empty(), "no node to ask");
+        ensure!(!wiring.nodes.is_empty(), "at least one node URL is required");
         ensure!(
             (1..=CLIENTS_MAX).contains(&wiring.connections),
-            "connections: from 1 to {CLIENTS_MAX}"
+            "the number of connections must be from 1 to {CLIENTS_MAX}"
         );
         let mut nodes = Vec::new();
         for node in &wiring.nodes {
-            nodes.push(Url::parse(node).with_context(|| format!("{node} is no URL"))?);
+            nodes.push(Url::parse(node).with_context(|| format!("{node} is not a valid URL"))?);
         }
         let trust = match trust {
             None if nodes.iter().any(|node| node.scheme() == "https") => Some(Trust::system()?),
@@ -140,7 +140,7 @@ impl Http {
         })
     }
 
-    /// The nodes whose metrics say that they run an unoptimised build. A node that does not answer is left out.
+    /// Returns the nodes whose metrics report an unoptimised build. Nodes that do not respond are left out.
     pub async fn nodes_with_quick_build(&self) -> Vec<&Url> {
         let answers = self.nodes.iter().enumerate().map(async |(client, node)| {
             let url = self.url(client, "/metrics");
@@ -160,7 +160,7 @@ impl Http {
         self.nodes.len()
     }
 
-    /// The headers of whoever asks: with the acting user of open mode, if any.
+    /// Returns the request headers, including the acting user of open mode if there is one.
     pub(crate) fn headers(&self, user: Option<&str>) -> HeaderMap {
         let mut headers = self.headers.clone();
         if let Some(user) = user.or(self.user.as_deref()) {
@@ -170,18 +170,18 @@ impl Http {
         headers
     }
 
-    /// Those of each user as whom clients act.
+    /// Returns the request headers for each user that the clients act as.
     pub(crate) fn headers_by_user(&self, stage: &Stage) -> Vec<HeaderMap> {
         let users = (0..stage.users()).map(|user| stage.user_of(user));
         users.map(|user| self.headers(user.as_deref())).collect()
     }
 
-    /// The path, on each node: to be made once and cloned for each request.
+    /// Returns the URL of `path` on each node. Build these once and clone them for each request.
     pub(crate) fn urls(&self, path: &str) -> Vec<Url> {
         (0..self.nodes.len()).map(|client| self.url(client, path)).collect()
     }
 
-    /// The path, on the node of this client.
+    /// Returns the URL of `path` on the node that this client is assigned to.
     pub(crate) fn url(&self, client: usize, path: &str) -> Url {
         let mut url = self.nodes[client % self.nodes.len()].clone();
         let (path, query) = match path.split_once('?') {
@@ -193,7 +193,7 @@ impl Http {
         url
     }
 
-    /// Sends it and reads the whole answer, which must be a success.
+    /// Sends a request and returns the whole response body. Fails unless the status is a success.
     pub(crate) async fn ask(
         &self,
         client: usize,
@@ -219,7 +219,7 @@ impl Http {
         Ok(Answer { status, body })
     }
 
-    /// Opens a stream; the connection is its own and has no part in the pool's bound.
+    /// Opens a stream. Its connection does not count towards the connection limit.
     pub(crate) async fn open(&self, client: usize, url: Url, headers: &HeaderMap) -> Result<reqwest::Response, Fault> {
         let mut request = reqwest::Request::new(Method::GET, url);
         request.headers_mut().clone_from(headers);
@@ -241,7 +241,7 @@ fn judge(answer: Answer) -> Result<Bytes, Fault> {
     }
 }
 
-/// A refusal by the code of its problem, or else by its status.
+/// Converts an error response to a fault, using the problem's code or else the HTTP status.
 pub(crate) fn refused(status: StatusCode, body: &[u8]) -> Fault {
     match serde_json::from_slice::<Problem>(body) {
         Ok(problem) => Fault::code(problem.code),
@@ -249,7 +249,7 @@ pub(crate) fn refused(status: StatusCode, body: &[u8]) -> Fault {
     }
 }
 
-/// There is no answer.
+/// Converts a connection error to a fault.
 pub(crate) fn lost(error: &reqwest::Error) -> Fault {
     Fault::code(if error.is_connect() {
         NO_CONNECTION
@@ -258,12 +258,12 @@ pub(crate) fn lost(error: &reqwest::Error) -> Fault {
     })
 }
 
-/// What of an answer the workload needs.
+/// Parses the fields of a response that the workload needs.
 pub(crate) fn parse<T: DeserializeOwned>(body: &[u8]) -> Result<T, Fault> {
-    serde_json::from_slice(body).map_err(|error| Fault::Wrong(format!("an answer is not of the contract: {error}")))
+    serde_json::from_slice(body).map_err(|error| Fault::Wrong(format!("a response has an unexpected format: {error}")))
 }
 
-/// A name as it stands in a path or a header.
+/// Percent-encodes a name for use in a path or header.
 pub(crate) fn encode(name: &str) -> String {
     utf8_percent_encode(name, RESERVED).to_string()
 }

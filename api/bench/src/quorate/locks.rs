@@ -1,5 +1,5 @@
-//! `locks`: owners who wait for one another. What is measured is the hand-over: from the moment at which one begins
-//! to give the lock back until the next knows that he has it.
+//! `locks`: owners compete for locks. It measures the hand-over, which is the time from when one owner starts to
+//! release a lock until the next owner learns that it holds it.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -17,17 +17,17 @@ use super::http::{Http, encode, parse};
 use super::stage::Stage;
 use crate::target::{Call, Done, Fault, Target, Unheld};
 
-/// As many as the contract has wait for one lock, with the one who holds it.
+/// The maximum number of owners per lock, including the holder. It follows the API's limit on waiters.
 pub const OWNERS_MAX: usize = 1000;
-/// Longer than any hand-over, and short enough that a run goes on after a holder was lost.
+/// The lock ttl. It is longer than any hand-over, but short enough for the run to continue if a holder is lost.
 const TTL: Duration = Duration::from_secs(10);
 
 const KINDS: [&str; 2] = ["hand-over", "acquire"];
 const HAND_OVER: usize = 0;
-/// The lock was free: the time of the call.
+/// The kind for a lock that was free. Its latency is the duration of the call.
 const ACQUIRE: usize = 1;
 
-/// Owners are the clients of the plan, spread over the locks.
+/// The `locks` workload. Each client of the plan is an owner, and the owners are spread over the locks.
 #[derive(Debug)]
 pub struct Locks {
     http: Arc<Http>,
@@ -37,18 +37,18 @@ pub struct Locks {
     wait: Duration,
 }
 
-/// One lock, and what those in this process know of it.
+/// One lock and its state as seen by this process.
 #[derive(Debug)]
 struct Held {
     name: String,
     urls: Vec<Url>,
-    /// Held for a few comparisons, never across an await.
+    /// Locked only briefly, never across an await.
     known: Mutex<Known>,
 }
 
 #[derive(Debug, Default)]
 struct Known {
-    /// Somebody here holds it and has not begun to give it back.
+    /// The token of the owner in this process that holds the lock and has not started to release it.
     holder: Option<u64>,
     last_token: u64,
     released: Option<Instant>,
@@ -60,7 +60,7 @@ impl Held {
     }
 }
 
-/// Marks the lock as held by nobody here when its owner gives it back, or is dropped before he can.
+/// A guard that records the lock as released when dropped, which also covers an operation that is cancelled.
 struct Holder<'a>(&'a Held);
 
 impl Drop for Holder<'_> {
@@ -72,10 +72,10 @@ impl Drop for Holder<'_> {
 }
 
 impl Locks {
-    /// `wait` is what an owner is ready to wait: the plan's time for an answer must be longer.
+    /// Creates the workload. `wait` is how long an owner waits for a lock; the plan's `answer_within` must be longer.
     ///
     /// # Errors
-    /// For more owners of a lock than may wait for it.
+    /// Fails if there are no locks, there are too many owners per lock, or `hold` is too long.
     pub fn new(
         http: Arc<Http>,
         stage: &Stage,
@@ -84,12 +84,12 @@ impl Locks {
         hold: Duration,
         wait: Duration,
     ) -> Result<Self> {
-        ensure!(locks > 0, "at least one lock");
+        ensure!(locks > 0, "at least one lock is required");
         ensure!(
             owners.div_ceil(locks) <= OWNERS_MAX,
-            "{owners} owners of {locks} locks: at most {OWNERS_MAX} may wait for one"
+            "{owners} owners are too many for {locks} locks: at most {OWNERS_MAX} may wait for one lock"
         );
-        ensure!(hold < TTL / 2, "a lock is held for less than {:?}", TTL / 2);
+        ensure!(hold < TTL / 2, "the hold time must be less than {:?}", TTL / 2);
         let make = |index| {
             let name = stage.name(&format!("l{index}"));
             Held {
@@ -107,19 +107,19 @@ impl Locks {
         })
     }
 
-    /// The lock was granted: is that possible?
+    /// Records a grant. Fails if another owner holds the lock or the token did not increase.
     fn granted<'a>(&self, lock: &'a Held, token: u64, asked: Instant) -> Result<(Holder<'a>, usize, Duration), Fault> {
         let now = Instant::now();
         let mut known = lock.known();
         let name = &lock.name;
         if let Some(holder) = known.holder {
             return Err(Fault::Wrong(format!(
-                "{name} was granted with {token} while {holder} held it"
+                "{name} was granted with token {token} while token {holder} still held it"
             )));
         }
         if token <= known.last_token {
             let last = known.last_token;
-            return Err(Fault::Wrong(format!("{name} was granted with {token} after {last}")));
+            return Err(Fault::Wrong(format!("{name} was granted with token {token} after token {last}")));
         }
         known.holder = Some(token);
         known.last_token = token;
@@ -152,7 +152,7 @@ impl Target for Locks {
             wait_ms: Some(self.wait.as_millis() as u64),
             ..AcquireLock::default()
         };
-        let body = serde_json::to_vec(&wanted).expect("wire types have no keys but strings");
+        let body = serde_json::to_vec(&wanted).expect("wire types have only string keys");
         let asked = Instant::now();
         let request = self
             .http

@@ -1,9 +1,9 @@
-//! `mixed`: what a busy chat is asked, in the proportions that Zulip has published of its servers
+//! `mixed`: the requests of a busy chat, in the proportions that Zulip has published for its servers
 //! (<https://zulip.readthedocs.io/en/stable/subsystems/performance.html>, "Major Zulip endpoints").
 //!
-//! Of its requests 44 % ask for events, 36 % tell and ask who is present, 5 % fetch uploads, 3 % fetch
-//! history, 1.5 % mark messages, 0.5 % send one, 0.3 % open the application. What is not built here is stood for by
-//! what is nearest in cost to the store, or left out; `WEIGHTS` says which.
+//! Of Zulip's requests, 44 % poll for events, 36 % report and fetch presence, 5 % fetch uploads, 3 % fetch history, 1.5
+//! % mark messages, 0.5 % send a message and 0.3 % open the application. This workload replaces some of them with a
+//! request of similar cost to the store and leaves one out; see `WEIGHTS`.
 
 use std::sync::Arc;
 
@@ -23,12 +23,12 @@ use crate::run::run;
 use crate::target::{Call, Done, Fault, Target, Unheld};
 
 const KINDS: [&str; 4] = ["poll", "look", "page", "send"];
-/// Of 888, by kind: 44.0 % polls (events); 41.3 % looks at a room (presence, uploads, opening); 3.0 % pages
-/// (history); 0.5 % sends. Marking messages has nothing here that it could be measured by.
+/// The weight of each kind, in tenths of a percent of Zulip's requests. Polls stand in for events, reads of a room for
+/// presence, uploads and opening the application, and pages for history. Marking messages is left out.
 const WEIGHTS: [u64; 4] = [440, 413, 30, 5];
 const PAGE: u32 = 50;
 
-/// The workload, with streams open beside the requests.
+/// The `mixed` workload, which keeps streams open while it sends requests.
 #[derive(Debug)]
 pub struct Mixed {
     pub http: Arc<Http>,
@@ -41,13 +41,13 @@ pub struct Mixed {
 struct Requests {
     readers: Readers,
     sends: TimedSends,
-    /// By room.
+    /// The URL path of each room.
     rooms: Vec<String>,
 }
 
 impl Mixed {
     /// # Errors
-    /// If the streams cannot all be opened.
+    /// Fails if not all streams can be opened.
     pub async fn run(self, plan: Plan, live: Arc<Live>) -> Result<StreamReport> {
         let clock = Clock::new();
         let subscribers = Subscribers::open(self.http.clone(), &self.stage, self.subscribers, clock).await?;
@@ -68,9 +68,9 @@ impl Mixed {
     }
 }
 
-/// Which kind this operation is.
+/// Returns the index in `KINDS` for this operation number.
 fn kind_of(number: u64) -> usize {
-    // Another choice than that of the room, which is by `scatter(number)`.
+    // Invert the number so that the kind is independent of the room, which `scatter(number)` chooses.
     let mut chance = scatter(!number) % WEIGHTS.iter().sum::<u64>();
     for (kind, weight) in WEIGHTS.into_iter().enumerate() {
         if chance < weight {

@@ -1,8 +1,7 @@
-//! What `quorate bench` drives: a running cluster, over HTTP, as its users do.
+//! The workloads of `quorate bench`, which use a running cluster through its HTTP API.
 //!
-//! [`Http`] sends what was prepared and says which code came back, [`Sockets`] does so over WebSockets;
-//! [`Stage`] makes the rooms and members that a workload needs, and takes them away again. Each workload is a
-//! file of its own.
+//! [`Http`] sends prepared requests and reports error codes, and [`Sockets`] does the same over WebSockets. [`Stage`]
+//! creates and deletes the rooms and members that a workload needs. Each workload has its own file.
 
 mod failover;
 mod http;
@@ -27,8 +26,8 @@ pub use stage::{MEMBERS_MAX, ROOMS_MAX, Stage, Wanted};
 pub use streams::{Deliveries, StreamReport, Streams};
 pub use text::Texts;
 
-/// Spreads consecutive numbers over all values (SplitMix64's output function): which room, which message. The same
-/// number gives the same choice in every run.
+/// Hashes a number with SplitMix64's output function, to choose a room or a message pseudo-randomly. The same number
+/// gives the same choice in every run.
 pub fn scatter(number: u64) -> u64 {
     let mut z = number.wrapping_add(0x9E37_79B9_7F4A_7C15);
     z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);

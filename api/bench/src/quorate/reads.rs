@@ -1,4 +1,4 @@
-//! Reads of what was sent before the load: one message, or a page.
+//! Workloads that read single messages or pages of messages, which were sent before the run.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -15,19 +15,19 @@ use super::stage::Stage;
 use super::text::Texts;
 use crate::target::{Call, Done, Fault, Target, Unheld};
 
-/// One answer of so many is compared with what was sent; of the others the status is looked at.
+/// One response in this many is compared with the sent text. For the others, only the status is checked.
 const CHECKED: u64 = 16;
 
-/// What is the same for both: whom is asked, as whom, and what the rooms hold.
+/// The state shared by the read workloads: the nodes, the users and the expected texts.
 #[derive(Debug)]
 pub(crate) struct Readers {
     pub(crate) http: Arc<Http>,
     pub(crate) stage: Arc<Stage>,
     texts: Texts,
     level: &'static str,
-    /// By room: the path of its messages.
+    /// The URL path of each room's messages.
     paths: Vec<String>,
-    /// By user.
+    /// The request headers of each user.
     headers: Vec<HeaderMap>,
 }
 
@@ -58,14 +58,14 @@ impl Readers {
         }
     }
 
-    /// A room for this operation, and a number for the place in it.
+    /// Returns a room for this operation, and a pseudo-random number for choosing a message in it.
     pub(crate) fn place(&self, number: u64) -> (usize, u64) {
         let chance = scatter(number);
         let rooms = self.paths.len() as u64;
         ((chance % rooms) as usize, chance / rooms)
     }
 
-    /// `rest` follows the path of the room's messages.
+    /// Sends a `GET` to the path of the room's messages with `rest` appended.
     async fn get(&self, call: Call, room: usize, rest: &str) -> Result<Bytes, Fault> {
         self.get_path(call, &format!("{}{rest}", self.paths[room])).await
     }
@@ -78,7 +78,7 @@ impl Readers {
             .await
     }
 
-    /// One message of those that were there before.
+    /// Reads one of the messages that were sent before the run.
     pub(crate) async fn read(&self, call: Call) -> Result<(), Fault> {
         let (room, place) = self.place(call.number);
         let seq = place % self.stage.messages() + 1;
@@ -89,14 +89,14 @@ impl Readers {
         }
     }
 
-    /// A page of `limit`, the newest or any.
+    /// Reads a page of `limit` messages, either the newest page or a random one.
     pub(crate) async fn page(&self, call: Call, place: PagePlace, limit: u32) -> Result<(), Fault> {
         let (room, chance) = self.place(call.number);
         let level = self.level;
         match place {
             PagePlace::Newest => {
                 let body = self.get(call, room, &format!("?limit={limit}&level={level}")).await?;
-                // What was sent meanwhile is no part of what is known.
+                // The newest page may hold messages sent during the run, so only its format is checked.
                 match call.number.is_multiple_of(CHECKED) {
                     true => parse::<Page>(&body).map(drop),
                     false => Ok(()),
@@ -116,7 +116,7 @@ impl Readers {
         }
     }
 
-    /// What is new after what was there before: a client that asks whether there is news.
+    /// Polls for a message newer than those sent before the run, as a client does that checks for new messages.
     pub(crate) async fn poll(&self, call: Call) -> Result<(), Fault> {
         let (room, _) = self.place(call.number);
         let query = format!("?after={}&limit=1&level={}", self.stage.messages(), self.level);
@@ -128,12 +128,12 @@ impl Readers {
         if (page.messages.len() as u64) < count {
             let room = self.stage.room(room);
             return Err(Fault::Wrong(format!(
-                "the page of {room} after {after} has {} messages of {count}",
+                "the page of {room} after {after} has {} messages instead of {count}",
                 page.messages.len()
             )));
         }
         for (seq, message) in (after + 1..).zip(&page.messages) {
-            // What follows was sent by others meanwhile.
+            // Later messages were sent during the run, and their texts are not known here.
             if seq <= self.stage.messages() {
                 self.check(room, seq, message)?;
             }
@@ -145,7 +145,7 @@ impl Readers {
         match found.seq == seq && self.texts.is(&found.text, seq) {
             true => Ok(()),
             false => Err(Fault::Wrong(format!(
-                "message {seq} of {} is answered as {} {:?}",
+                "reading message {seq} of {} returned seq {} with text {:?}",
                 self.stage.room(room),
                 found.seq,
                 found.text.chars().take(40).collect::<String>()
@@ -154,7 +154,7 @@ impl Readers {
     }
 }
 
-/// `read`: one message.
+/// The `read` workload, which reads one message per request.
 #[derive(Debug)]
 pub struct Reads(Readers);
 
@@ -162,7 +162,7 @@ impl Reads {
     /// # Panics
     /// If the stage has no messages.
     pub fn new(http: Arc<Http>, stage: Arc<Stage>, level: Level) -> Self {
-        assert!(stage.messages() > 0, "there is something to read");
+        assert!(stage.messages() > 0, "the rooms must contain messages");
         Self(Readers::new(http, stage, level))
     }
 }
@@ -183,15 +183,15 @@ impl Target for Reads {
     }
 }
 
-/// Which page of a room.
+/// The page of a room's history to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PagePlace {
     Newest,
-    /// Anywhere, a full one.
+    /// A full page at a random position.
     Any,
 }
 
-/// `history`: a page.
+/// The `history` workload, which reads one page per request.
 #[derive(Debug)]
 pub struct Pages {
     readers: Readers,
@@ -203,7 +203,7 @@ impl Pages {
     /// # Panics
     /// If the stage has no messages.
     pub fn new(http: Arc<Http>, stage: Arc<Stage>, level: Level, place: PagePlace, limit: u32) -> Self {
-        assert!(stage.messages() > 0, "there is something to read");
+        assert!(stage.messages() > 0, "the rooms must contain messages");
         Self {
             readers: Readers::new(http, stage, level),
             place,

@@ -1,4 +1,4 @@
-//! Messages, one a request or many.
+//! Workloads that send messages, singly or in batches.
 
 use std::fmt::Write;
 use std::sync::Arc;
@@ -17,41 +17,41 @@ use super::text::{Content, Texts};
 use crate::target::{Call, Done, Fault, Target, Unheld};
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
-/// Bytes of a frame beside its head and its content: the id, and an idempotency key.
+/// The bytes reserved in a frame for the id and the idempotency key.
 const FRAME_MORE: usize = 96;
 
-/// By which door requests come in.
+/// The transport for requests.
 #[derive(Debug, Clone)]
 pub enum Door {
-    /// Each over a connection that it has for itself, or shares by HTTP/2.
+    /// HTTP requests, each with its own connection or sharing one over HTTP/2.
     Http(Arc<Http>),
-    /// Many at a time on each.
+    /// WebSockets, with many requests at a time on each.
     Sockets(Arc<Sockets>),
 }
 
-/// What is the same for one message and for many: where they go, and who says them.
+/// The state shared by the send workloads: the rooms, the texts and the transport.
 #[derive(Debug)]
 pub(crate) struct Senders {
     pub(crate) stage: Arc<Stage>,
     pub(crate) texts: Texts,
     way: Way,
-    /// Each request has an idempotency key, as those of the client library do.
+    /// The random prefix of this run's idempotency keys, which mimic the client library's. `None` if no keys are sent.
     keys: Option<u64>,
 }
 
-/// A door, with what is prepared of requests that go by it.
+/// A transport with the prepared parts of its requests.
 #[derive(Debug)]
 enum Way {
     Http {
         http: Arc<Http>,
-        /// By room, then by node.
+        /// The URLs, indexed by room and then by node.
         urls: Vec<Vec<Url>>,
-        /// By user.
+        /// The request headers of each user.
         headers: Vec<HeaderMap>,
     },
     Sockets {
         sockets: Arc<Sockets>,
-        /// By room: its frames up to the id.
+        /// For each room, the start of a frame up to the id.
         heads: Vec<String>,
     },
 }
@@ -83,7 +83,7 @@ impl Way {
     }
 }
 
-/// Where a message went.
+/// The room, seq and text number of an acknowledged message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Placed {
     room: usize,
@@ -126,7 +126,7 @@ impl Senders {
         }
     }
 
-    /// Which room this message goes to.
+    /// Returns the room for this operation number.
     fn room_of(&self, number: u64) -> usize {
         (scatter(number) % self.stage.rooms() as u64) as usize
     }
@@ -155,9 +155,9 @@ impl Senders {
                 frame.put_slice(head);
                 // No two operations of a run have the same number.
                 let id = call.number;
-                write!(frame, "{id}\",").expect("memory takes what is written");
+                write!(frame, "{id}\",").expect("writing to memory cannot fail");
                 if let Some(key) = key {
-                    write!(frame, "\"idempotency_key\":\"{key}\",").expect("memory takes what is written");
+                    write!(frame, "\"idempotency_key\":\"{key}\",").expect("writing to memory cannot fail");
                 }
                 self.texts.put(&mut frame, content);
                 frame.put_u8(b'}');
@@ -166,7 +166,7 @@ impl Senders {
         }
     }
 
-    /// One message with the text of this number, and where it went.
+    /// Sends one message with the text for `number`, and returns its room and seq.
     pub(crate) async fn send_as(&self, call: Call, number: u64) -> Result<Placed, Fault> {
         let room = self.room_of(call.number);
         let answer = self.post(call, room, Content::Message(number)).await?;
@@ -174,7 +174,7 @@ impl Senders {
         Ok(Placed { room, seq, number })
     }
 
-    /// Is it there, as it was sent?
+    /// Checks that the message exists with the text that was sent.
     pub(crate) async fn read_back(&self, placed: &Placed) -> Result<(), Unheld> {
         let room = self.stage.room(placed.room);
         let found = self
@@ -192,13 +192,13 @@ impl Senders {
                 Ok(())
             }
             Ok(message) => Err(Unheld::Lie(format!(
-                "message {} of {room} was acknowledged as number {:x}, and reads {:?}",
+                "message {} of {room} was sent with text number {:x}, but its text is {:?}",
                 placed.seq,
                 placed.number,
                 message.text.map(|text| text.chars().take(40).collect::<String>())
             ))),
             Err(error @ Error::Refused(_)) => Err(Unheld::Lie(format!(
-                "message {} of {room} was acknowledged, and cannot be read: {error}",
+                "message {} of {room} was acknowledged but cannot be read: {error}",
                 placed.seq
             ))),
             Err(error) => Err(Unheld::Unread(error.to_string())),
@@ -206,7 +206,7 @@ impl Senders {
     }
 }
 
-/// `send`: a message a request.
+/// The `send` workload, which sends one message per request.
 #[derive(Debug)]
 pub struct Sends(Senders);
 
@@ -235,7 +235,7 @@ impl Target for Sends {
     }
 }
 
-/// `batch`: so many messages a request.
+/// The `batch` workload, which sends `size` messages per request.
 #[derive(Debug)]
 pub struct Batches {
     senders: Senders,
@@ -252,7 +252,7 @@ impl Batches {
 }
 
 impl Target for Batches {
-    /// The first message of a batch, and the last.
+    /// The first and last message of a batch.
     type Receipt = [Placed; 2];
 
     fn kinds(&self) -> &'static [&'static str] {
@@ -271,7 +271,7 @@ impl Target for Batches {
         if last_seq - first_seq + 1 != self.size {
             let room = self.senders.stage.room(room);
             return Err(Fault::Wrong(format!(
-                "{} messages to {room} were acknowledged as {first_seq} to {last_seq}",
+                "{} messages to {room} were acknowledged as seqs {first_seq} to {last_seq}",
                 self.size
             )));
         }

@@ -1,5 +1,5 @@
-//! Requests over WebSockets (`GET /v1/ws`): many at a time on each, nothing retried, as over HTTP. What the
-//! client library does beside (ids for repetitions, changes to the leader) would be measured with it.
+//! Sends requests over WebSockets (`GET /v1/ws`), many at a time on each and without retries. It bypasses the client
+//! library, whose extra work (ids for retries, switching to the leader) would distort the measurement.
 
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -23,22 +23,22 @@ use super::http::{CONNECT_WITHIN, CONNECTION_LOST, Http, NO_CONNECTION, refused}
 use super::stage::Stage;
 use crate::target::Fault;
 
-/// Requests that wait for being written to one socket. Who finds all places taken waits, and his time counts.
+/// The capacity of each socket's request queue. If it is full, the caller waits, which counts towards its latency.
 const QUEUE: usize = 256;
-/// Answers that one socket waits for. Requests that were given up are among them, since their answers may still
-/// come; beyond this they are forgotten.
+/// The number of pending requests on one socket at which the abandoned ones are dropped. Until then they are kept,
+/// because their responses may still arrive.
 const WAITING_MAX: usize = 4096;
-/// How long a goodbye may take.
+/// The time-out for closing a socket.
 const CLOSE_WITHIN: Duration = Duration::from_secs(1);
 
-/// Open sockets, each with a task of its own, which ends with this handle. A socket connects with its first
-/// request, and after its connection was lost with the next one.
+/// A set of WebSockets, each with its own task that ends when this handle is dropped. A socket connects on its first
+/// request, and reconnects on the next request after losing its connection.
 #[derive(Debug)]
 pub struct Sockets {
     orders: Vec<mpsc::Sender<Order>>,
 }
 
-/// A request, and who waits for its answer.
+/// A request and the channel for its response.
 #[derive(Debug)]
 struct Order {
     id: u64,
@@ -46,7 +46,7 @@ struct Order {
     answer: oneshot::Sender<Result<Bytes, Fault>>,
 }
 
-/// What is looked at of each frame of a node; what a request asked for is read from it by whoever asked.
+/// The fields needed to route an incoming frame. The caller parses the rest.
 #[derive(Deserialize)]
 struct Head<'a> {
     #[serde(borrow, rename = "type")]
@@ -64,14 +64,14 @@ struct Refusal<'a> {
 }
 
 impl Sockets {
-    /// So many sockets, to each node in turn; each acts as one user, in turn as well.
+    /// Creates `sockets` sockets, assigned round-robin to the nodes and to the users.
     ///
     /// # Panics
-    /// Without a socket, and outside a Tokio runtime.
+    /// If `sockets` is 0, or if called outside a Tokio runtime.
     pub fn new(http: &Http, stage: &Stage, sockets: usize) -> Self {
-        assert!(sockets > 0, "requests go over at least one socket");
+        assert!(sockets > 0, "at least one socket is required");
         let open = |socket| {
-            // Every caller has one request at a time, and waits for a place.
+            // Each caller has one request at a time, and waits if the queue is full.
             let (orders, received) = mpsc::channel(QUEUE);
             let driver = Driver {
                 node: http.url(socket, "/v1/ws"),
@@ -87,7 +87,7 @@ impl Sockets {
         }
     }
 
-    /// Sends the frame, which has this id, over the client's socket. The answer, as a frame, must be a success.
+    /// Sends a frame with this id over the client's socket and returns the response frame. Fails on an error frame.
     pub(crate) async fn ask(&self, client: usize, id: u64, frame: Bytes) -> Result<Bytes, Fault> {
         let frame = Utf8Bytes::try_from(frame).expect("frames are made of text");
         let (answer, answered) = oneshot::channel();
@@ -101,7 +101,7 @@ impl Sockets {
     }
 }
 
-/// The task behind one socket.
+/// The task that drives one socket.
 struct Driver {
     node: Url,
     headers: HeaderMap,
@@ -115,7 +115,7 @@ impl Driver {
             match Line::open(&self.node, &self.headers, self.trust.as_ref()).await {
                 Ok(line) => self.converse(line, order).await,
                 Err(fault) => {
-                    // Those who came meanwhile have waited for the same.
+                    // Fail the requests queued meanwhile too, since they were waiting for the same connection.
                     let mut next = Some(order);
                     while let Some(order) = next {
                         let _ = order.answer.send(Err(fault.clone()));
@@ -126,12 +126,12 @@ impl Driver {
         }
     }
 
-    /// Until the connection is lost, or nobody will ask any more.
+    /// Exchanges frames until the connection is lost or the `Sockets` handle is dropped.
     async fn converse(&mut self, mut line: Line, first: Order) {
         let mut waiting = HashMap::new();
         put(&mut line, &mut waiting, first);
         loop {
-            // What has come is heard first, so that what is written goes out in one piece.
+            // Read all incoming frames first, so that outgoing frames are flushed together.
             tokio::select! {
                 biased;
                 heard = line.hear() => match heard {
@@ -175,7 +175,7 @@ fn hear(frame: &Utf8Bytes, waiting: &mut Waiting) {
         .id
         .and_then(|id| id.parse().ok())
         .and_then(|id: u64| waiting.remove(&id));
-    // The greeting answers nobody, and who has given up is gone.
+    // Ignore frames that match no pending request, such as the greeting.
     let Some(answer) = asked else { return };
     let _ = answer.send(match (&*head.kind, head.problem) {
         ("error", Some(problem)) => Err(Fault::code(problem.code.into_owned())),
@@ -186,7 +186,7 @@ fn hear(frame: &Utf8Bytes, waiting: &mut Waiting) {
 /// An open connection.
 struct Line {
     stream: WebSocketStream<tls::Line>,
-    /// Something was written and not handed to the system yet.
+    /// Whether some written data has not been flushed yet.
     unflushed: bool,
 }
 
@@ -217,21 +217,21 @@ impl Line {
         })
     }
 
-    /// Written with the next [`Line::hear`]. What is in flight bounds what there is to be kept.
+    /// Buffers a frame, which the next [`Line::hear`] flushes. The number of requests in flight bounds the buffer.
     fn put(&mut self, frame: Utf8Bytes) {
         self.unflushed = true;
-        // What fails here fails the next read too.
+        // An error here also fails the next read, and is handled there.
         let _ = self.stream.start_send_unpin(Message::Text(frame));
     }
 
-    /// The next frame of text; none when the connection is lost. Dropped before it is ready, it loses nothing.
+    /// Returns the next text frame, or `None` if the connection is lost. This method is cancel safe.
     async fn hear(&mut self) -> Option<Utf8Bytes> {
         std::future::poll_fn(|cx| {
             while let Poll::Ready(next) = self.stream.poll_next_unpin(cx) {
                 match next {
                     Some(Ok(Message::Text(text))) => return Poll::Ready(Some(text)),
                     Some(Ok(Message::Close(_)) | Err(_)) | None => return Poll::Ready(None),
-                    // A ping: its answer is to be written.
+                    // A ping queues a pong, which must be flushed.
                     Some(Ok(_)) => self.unflushed = true,
                 }
             }
@@ -248,7 +248,7 @@ impl Line {
     }
 
     async fn close(mut self) {
-        // Whoever does not hear it notices the end of the connection.
+        // If the node misses the close frame, it still notices that the connection has ended.
         let _ = tokio::time::timeout(CLOSE_WITHIN, self.stream.close(None)).await;
     }
 }

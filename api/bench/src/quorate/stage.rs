@@ -1,4 +1,4 @@
-//! The rooms and members that a workload needs: made before it, and taken away after it if that is asked for.
+//! Creates the rooms and members that a workload needs, and optionally deletes them afterwards.
 
 use std::ops::Range;
 
@@ -9,33 +9,33 @@ use quorate_client::{Client, Error};
 
 use super::text::Texts;
 
-/// Rooms of one run.
+/// The maximum number of rooms in a run.
 pub const ROOMS_MAX: usize = 100_000;
-/// Members of each room.
+/// The maximum number of members in each room.
 pub const MEMBERS_MAX: usize = 100_000;
-/// What is made is made so many at a time.
+/// The number of concurrent requests during set-up and clean-up.
 const AT_ONCE: usize = 32;
-/// The contract's most members that a new room may name.
+/// The API's limit on the members listed when a room is created.
 const NEW_ROOM_MEMBERS_MAX: usize = 1000;
-/// A batch has at most so many messages, …
+/// The maximum number of messages in a batch.
 const BATCH_MESSAGES_MAX: usize = 1000;
-/// … and so many bytes, well below what a request may have.
+/// The maximum size of a batch in bytes, well below the limit on a request.
 const BATCH_BYTES_MAX: usize = 2 << 20;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wanted {
-    /// What the names of rooms and users begin with; a tag of the run follows, so that runs do not meet.
+    /// The prefix of room and user names. A random suffix follows it, so that runs do not collide.
     pub prefix: String,
     pub rooms: usize,
-    /// Users who are made, all of them members of every room, and whom the clients act as in turn. None:
-    /// all is done as whoever the client is.
+    /// The number of users to create. All are members of every room, and the clients act as them in turn. With 0, all
+    /// requests use the client's own identity.
     pub members: usize,
-    /// In each room before the load: message `seq` has text number `seq`.
+    /// The number of messages sent to each room before the run. Message `seq` has text number `seq`.
     pub messages: u64,
     pub text_bytes: usize,
 }
 
-/// What was made.
+/// The rooms and users of a run.
 #[derive(Debug)]
 pub struct Stage {
     client: Client,
@@ -44,13 +44,13 @@ pub struct Stage {
 }
 
 impl Stage {
-    /// `say` is told what is made while it is made.
+    /// Creates the users, rooms and messages, and reports progress through `say`.
     ///
     /// # Errors
-    /// For what cannot be meant, and what the cluster refuses. What was made until then stays.
+    /// Fails if a number is out of range or a request fails. Anything already created is left in place.
     pub async fn build(client: &Client, wanted: Wanted, say: impl Fn(&str)) -> Result<Self> {
-        ensure!((1..=ROOMS_MAX).contains(&wanted.rooms), "rooms: from 1 to {ROOMS_MAX}");
-        ensure!(wanted.members <= MEMBERS_MAX, "members: at most {MEMBERS_MAX}");
+        ensure!((1..=ROOMS_MAX).contains(&wanted.rooms), "the number of rooms must be from 1 to {ROOMS_MAX}");
+        ensure!(wanted.members <= MEMBERS_MAX, "the number of members must be at most {MEMBERS_MAX}");
         let stage = Self {
             client: client.clone(),
             tag: tag(&wanted.prefix),
@@ -70,7 +70,8 @@ impl Stage {
         Ok(stage)
     }
 
-    /// What another run has made, or what answers as if it had: nothing is made. `tag` is that of [`Stage::tag`].
+    /// Uses the rooms and users of an earlier run, or a server that imitates them, without creating anything. `tag` is
+    /// that run's [`Stage::tag`].
     pub fn made_before(client: &Client, tag: &str, wanted: Wanted) -> Self {
         Self {
             client: client.clone(),
@@ -79,7 +80,7 @@ impl Stage {
         }
     }
 
-    /// Without rooms and users: only a tag for names.
+    /// Returns a stage without rooms or users, which only provides unique names.
     pub fn empty(client: &Client, prefix: &str) -> Self {
         Self {
             client: client.clone(),
@@ -94,7 +95,7 @@ impl Stage {
         }
     }
 
-    /// What all names of this run begin with.
+    /// Returns the prefix of all names in this run.
     pub fn tag(&self) -> &str {
         &self.tag
     }
@@ -103,7 +104,7 @@ impl Stage {
         self.wanted.rooms
     }
 
-    /// In each room before the load.
+    /// Returns the number of messages sent to each room before the run.
     pub fn messages(&self) -> u64 {
         self.wanted.messages
     }
@@ -120,12 +121,12 @@ impl Stage {
         format!("{}-r{index}", self.tag)
     }
 
-    /// A name that no other run has, for what is no room.
+    /// Returns a name unique to this run, for something other than a room.
     pub fn name(&self, what: &str) -> String {
         format!("{}-{what}", self.tag)
     }
 
-    /// Whom this client acts as.
+    /// Returns the user that this client acts as, or `None` if the run created no users.
     pub(crate) fn user_of(&self, client: usize) -> Option<String> {
         match self.wanted.members {
             0 => None,
@@ -133,12 +134,12 @@ impl Stage {
         }
     }
 
-    /// How many different users clients act as, at least one.
+    /// Returns the number of different users that the clients act as, which is at least 1.
     pub(crate) fn users(&self) -> usize {
         self.wanted.members.max(1)
     }
 
-    /// What the cluster has more than before, for whoever is to take it away.
+    /// Describes the rooms and users that this run created, so that an operator can delete them.
     pub fn left(&self) -> String {
         let users = match self.wanted.members {
             0 => String::new(),
@@ -150,7 +151,7 @@ impl Stage {
     /// Deletes the rooms with their messages, and the users.
     ///
     /// # Errors
-    /// When the cluster refuses one; the others are still there then.
+    /// Stops at the first deletion that fails, and leaves the rest in place.
     pub async fn clean_up(&self) -> Result<()> {
         each(0..self.wanted.rooms, |index| async move {
             gone(self.client.delete_room(&self.room(index)).await)
@@ -207,7 +208,7 @@ impl Stage {
     }
 }
 
-/// No other run has it.
+/// Appends a random suffix to `prefix`, to make it unique to this run.
 fn tag(prefix: &str) -> String {
     format!("{prefix}-{:08x}", rand::random::<u32>())
 }
@@ -224,7 +225,7 @@ fn message(text: String) -> BatchMessage {
     }
 }
 
-/// All of them, some at a time; the first that fails ends it.
+/// Runs `make` for each index, `AT_ONCE` at a time, and stops at the first error.
 async fn each<F>(range: Range<usize>, make: impl Fn(usize) -> F) -> Result<()>
 where
     F: Future<Output = Result<(), Error>>,
@@ -234,10 +235,10 @@ where
         .buffer_unordered(AT_ONCE)
         .try_for_each(|()| async { Ok(()) })
         .await
-        .context("failed to prepare the rooms, or to take them away")
+        .context("failed to create or delete the benchmark's rooms and users")
 }
 
-/// What is not there need not be deleted.
+/// Treats `not_found` as a successful deletion.
 fn gone(deleted: Result<(), Error>) -> Result<(), Error> {
     match deleted {
         Err(error) if error.code() == Some("not_found") => Ok(()),

@@ -1,4 +1,4 @@
-//! `streams`: messages, and how long they take to reach those who read along.
+//! `streams`: measures how long messages take to reach subscribers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,12 +17,12 @@ use crate::report::Report;
 use crate::run::run;
 use crate::target::{Call, Done, Fault, Target, Unheld};
 
-/// Messages whose text says when they were sent.
+/// Sends messages whose text contains the time of sending.
 #[derive(Debug)]
 pub(crate) struct TimedSends {
     senders: Senders,
     clock: Clock,
-    /// By room: the last seq that was acknowledged.
+    /// The highest acknowledged seq of each room.
     acknowledged: Vec<AtomicU64>,
 }
 
@@ -66,7 +66,7 @@ impl Target for TimedSends {
     }
 }
 
-/// What was sent, and what was delivered of it.
+/// The results for the sends and for their deliveries.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct StreamReport {
     #[serde(flatten)]
@@ -74,7 +74,7 @@ pub struct StreamReport {
     pub deliveries: Deliveries,
 }
 
-/// The workload: so many streams are open while messages are sent by the plan.
+/// The `streams` workload, which keeps `subscribers` streams open while it sends messages.
 #[derive(Debug)]
 pub struct Streams {
     pub http: Arc<Http>,
@@ -84,7 +84,7 @@ pub struct Streams {
 
 impl Streams {
     /// # Errors
-    /// If the streams cannot all be opened.
+    /// Fails if not all streams can be opened.
     pub async fn run(self, plan: Plan, live: Arc<Live>) -> Result<StreamReport> {
         let clock = Clock::new();
         let subscribers = Subscribers::open(self.http.clone(), &self.stage, self.subscribers, clock).await?;
@@ -100,7 +100,7 @@ impl Streams {
     }
 }
 
-/// What was acknowledged and not delivered is a lie as any other.
+/// Counts acknowledged messages that were not delivered as wrong results in the report.
 pub(crate) fn missing(report: &mut Report, deliveries: &Deliveries) {
     if deliveries.missing > 0 {
         let told = format!("{} deliveries of acknowledged messages are missing", deliveries.missing);

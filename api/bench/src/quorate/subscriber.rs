@@ -1,4 +1,4 @@
-//! Readers of rooms' streams, who see when each message reaches them and whether one is missing.
+//! Subscribers that read room streams, time each delivery and detect missing messages.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -21,32 +21,32 @@ use crate::target::Fault;
 use crate::times::{Percentiles, Times};
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
-/// All streams are open within this time, or the run does not begin.
+/// The time limit for opening all streams. If it is exceeded, the run does not start.
 const OPEN_WITHIN: Duration = Duration::from_secs(60);
-/// After the load, the last messages may be on their way for so long.
+/// How long to wait for the last deliveries after the load ends.
 const DRAIN_WITHIN: Duration = Duration::from_secs(10);
-/// A stream that ended, or could not be opened, is opened again after so long.
+/// The delay before reopening a stream that ended or failed to open.
 const REOPEN_PAUSE: Duration = Duration::from_millis(100);
-/// Nodes send a bookmark every 15 s at the latest: what is silent for longer is dead.
+/// The silence after which a stream counts as dead. Nodes send a bookmark at least every 15 s.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
-/// A frame that grows beyond this is none of ours.
+/// The maximum size of a frame. No message of the benchmark is this large.
 const FRAME_BYTES_MAX: usize = 1 << 20;
 
-/// What was delivered of what was sent within the measured time.
+/// Delivery statistics for the messages sent during the measurement.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Deliveries {
     pub subscribers: usize,
     pub delivered: u64,
     pub delivered_per_second: f64,
-    /// From the moment at which the message was sent.
+    /// The latencies from sending to delivery.
     pub times: Percentiles,
-    /// Streams that ended or could not be opened, and why; each was opened again where it stopped.
+    /// How often a stream ended or failed to open, by reason. Each stream was resumed where it stopped.
     pub interruptions: BTreeMap<String, u64>,
-    /// Messages that a subscriber was not given, though later ones or the end came.
+    /// The number of messages that a subscriber skipped, received twice, or had not received by the end.
     pub missing: u64,
 }
 
-/// When a message was sent, as its text says it: nanoseconds since the run was prepared.
+/// The clock for the timestamps in message texts, in nanoseconds since the run was prepared.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Clock {
     base: Instant,
@@ -69,7 +69,7 @@ struct Shared {
     clock: Clock,
     over: AtomicBool,
     open: AtomicU64,
-    /// Held for one record, never across an await.
+    /// Locked only briefly, never across an await.
     seen: Mutex<Seen>,
 }
 
@@ -78,7 +78,7 @@ struct Seen {
     times: Times,
     interruptions: BTreeMap<String, u64>,
     missing: u64,
-    /// Of messages sent from then to then, in nanoseconds of the clock.
+    /// The start and end of the measurement on `Clock`. Only messages sent in between are timed.
     window: (u64, u64),
 }
 
@@ -88,12 +88,12 @@ impl Shared {
     }
 }
 
-/// One reader's place; its number is its client's.
+/// The state of one subscriber. `number` is also its client number.
 #[derive(Debug)]
 struct Reader {
     number: usize,
     room: usize,
-    /// The last message that came; 0: none yet.
+    /// The seq of the last message received, or 0 if none has arrived.
     last_seq: AtomicU64,
 }
 
@@ -105,12 +105,12 @@ pub(crate) struct Subscribers {
 }
 
 impl Subscribers {
-    /// So many streams, spread over rooms and nodes, each from now on; returns when all are open.
+    /// Opens `count` streams of new messages, spread over the rooms and nodes, and waits until all are open.
     ///
     /// # Errors
-    /// If they are not within a minute, with what the last one was told.
+    /// Fails if they are not all open within a minute. The message lists the error codes seen.
     pub(crate) async fn open(http: Arc<Http>, stage: &Stage, count: usize, clock: Clock) -> Result<Self> {
-        ensure!(count <= CLIENTS_MAX, "subscribers: at most {CLIENTS_MAX}");
+        ensure!(count <= CLIENTS_MAX, "the number of subscribers must be at most {CLIENTS_MAX}");
         let shared = Arc::new(Shared {
             texts: stage.texts(),
             clock,
@@ -144,18 +144,18 @@ impl Subscribers {
             let why = subscribers.shared.seen().interruptions.clone();
             bail!("only {open} of {count} streams were opened within {OPEN_WITHIN:?}: {why:?}");
         }
-        // What ended on the way has been opened again, and is no part of the measurement.
+        // Interruptions during set-up are not part of the measurement.
         subscribers.shared.seen().interruptions.clear();
         Ok(subscribers)
     }
 
-    /// Only what is sent from then on, for so long, is timed.
+    /// Sets the measurement to start `after` from now and to last for `during`.
     pub(crate) fn measure(&self, after: Duration, during: Duration) {
         let begin = self.shared.clock.now() + after.as_nanos() as u64;
         self.shared.seen().window = (begin, begin + during.as_nanos() as u64);
     }
 
-    /// Waits for what is under way; `acknowledged` has the last seq of each room.
+    /// Waits for outstanding deliveries and returns the statistics. `acknowledged` holds the last seq of each room.
     pub(crate) async fn finish(mut self, acknowledged: &[AtomicU64]) -> Deliveries {
         let is_behind = |reader: &Arc<Reader>| {
             let last = acknowledged[reader.room].load(Ordering::Relaxed);
@@ -186,7 +186,7 @@ impl Subscribers {
     }
 }
 
-/// Reads until it is aborted, and resumes what ends.
+/// Reads a stream until the task is aborted, and resumes the stream whenever it ends.
 async fn follow(shared: Arc<Shared>, reader: Arc<Reader>, url: Url, mut headers: HeaderMap) {
     let mut was_open = false;
     loop {
@@ -211,7 +211,7 @@ async fn follow(shared: Arc<Shared>, reader: Arc<Reader>, url: Url, mut headers:
     }
 }
 
-/// One connection, to its end.
+/// Reads one connection until it ends, and returns the reason.
 async fn read(shared: &Shared, reader: &Reader, mut response: reqwest::Response, headers: &mut HeaderMap) -> Fault {
     let mut buffer = BytesMut::new();
     loop {
@@ -257,7 +257,7 @@ fn message(shared: &Shared, reader: &Reader, data: &[u8]) -> Result<(), Fault> {
     let sent = shared.texts.number(&message.text);
     let mut seen = shared.seen();
     if last > 0 && message.seq != last + 1 {
-        // One that comes again counts as well: nobody is to be given a message twice.
+        // A duplicate counts too, because no subscriber may receive a message twice.
         seen.missing += message.seq.abs_diff(last + 1);
     }
     if let Some(sent) = sent
@@ -268,7 +268,7 @@ fn message(shared: &Shared, reader: &Reader, data: &[u8]) -> Result<(), Fault> {
     Ok(())
 }
 
-/// A frame as nodes write it: one line each, ended by LF.
+/// A server-sent event as nodes write it, with each field on one line that ends in LF.
 #[derive(Debug, Default, PartialEq)]
 struct Frame<'a> {
     event: &'a [u8],
@@ -340,7 +340,7 @@ mod tests {
         assert_eq!(
             give(7, 5),
             (0, 0),
-            "it begins anywhere, and what was sent before is not timed"
+            "the first seq may be any, and messages sent before the window are not timed"
         );
         assert_eq!(give(8, 15), (0, 1));
         assert_eq!(give(11, 16), (2, 2), "9 and 10 did not come");

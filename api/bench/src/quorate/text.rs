@@ -1,4 +1,4 @@
-//! The texts that are sent: each begins with a number, so that what comes back can be told from another.
+//! Generates message texts. Each starts with a number, so that it can be identified when it is read back.
 
 use std::sync::Arc;
 
@@ -6,35 +6,35 @@ use bytes::{BufMut, Bytes, BytesMut};
 
 use super::scatter;
 
-/// So many hexadecimal digits, the last ones of the number, as far as the text has room.
+/// The number of hexadecimal digits at the start of a text. A shorter text has only the last digits.
 const DIGITS: usize = 16;
 
-/// What one request carries: the texts of these numbers.
+/// The messages of one request, identified by their text numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Content {
     Message(u64),
     Batch { first: u64, count: u64 },
 }
 
-/// What texts are cut from. So long that within what a compressor sees at a time (a block of a table) hardly two texts
-/// are cut from the same place.
+/// The size of the generated prose from which texts are cut. It is large enough that texts in the same compression
+/// block of a table rarely overlap.
 const PROSE_BYTES: usize = 1 << 20;
 
-/// Of the invented words. Few are frequent and most are rare, as in a language.
+/// The number of invented words. As in a natural language, a few are frequent and most are rare.
 const WORDS: usize = 4000;
 
-/// Texts of one size, and bodies with them.
+/// A generator of fixed-size texts and of request bodies that contain them.
 #[derive(Debug, Clone)]
 pub struct Texts {
-    /// [`PROSE_BYTES`], and as many as a text that is cut from the last place needs.
+    /// [`PROSE_BYTES`] of prose, plus enough for a text that starts at the last offset.
     prose: Arc<str>,
-    /// Of what follows the digits.
+    /// The length of the text after the digits.
     rest_bytes: usize,
     digits: usize,
 }
 
 impl Texts {
-    /// `bytes` may be 0: then all texts are the same, empty.
+    /// Creates a generator of texts that are `bytes` long. With 0, all texts are empty.
     pub fn new(bytes: usize) -> Self {
         let digits = bytes.min(DIGITS);
         let rest_bytes = bytes - digits;
@@ -49,25 +49,25 @@ impl Texts {
         self.digits + self.rest_bytes
     }
 
-    /// The text of this number.
+    /// Returns the text for this number.
     pub fn text(&self, number: u64) -> String {
         let digits = format!("{number:016x}");
         format!("{}{}", &digits[DIGITS - self.digits..], self.rest(number))
     }
 
-    /// Whether it is the text of this number.
+    /// Returns whether `text` is the text for this number.
     pub fn is(&self, text: &str, number: u64) -> bool {
         let digits = format!("{number:016x}");
         text.strip_prefix(&digits[DIGITS - self.digits..]) == Some(self.rest(number))
     }
 
-    /// What follows the digits: cut from another place for each number.
+    /// Returns the part after the digits, cut from an offset that depends on the number.
     fn rest(&self, number: u64) -> &str {
         let place = scatter(number) as usize % PROSE_BYTES;
         &self.prose[place..place + self.rest_bytes]
     }
 
-    /// The number of a text that has all its digits.
+    /// Returns the number at the start of `text`, or `None` if it does not have all the digits.
     pub(crate) fn number(&self, text: &str) -> Option<u64> {
         if self.digits < DIGITS {
             return None;
@@ -75,7 +75,7 @@ impl Texts {
         u64::from_str_radix(text.get(..DIGITS)?, 16).ok()
     }
 
-    /// What a request with this content has in its JSON object: `"text":"…"`, or `"messages":[{"text":"…"},…]`.
+    /// Appends the JSON field for this content: `"text":"…"` or `"messages":[{"text":"…"},…]`.
     pub(crate) fn put(&self, body: &mut BytesMut, content: Content) {
         match content {
             Content::Message(number) => self.put_text(body, number),
@@ -91,7 +91,7 @@ impl Texts {
         }
     }
 
-    /// At least the bytes that [`Texts::put`] puts, and a pair of braces.
+    /// Returns an upper bound on the bytes that [`Texts::put`] appends, plus a pair of braces.
     pub(crate) fn room_for(&self, content: Content) -> usize {
         let each = self.bytes() + 16;
         match content {
@@ -100,7 +100,7 @@ impl Texts {
         }
     }
 
-    /// The whole object: the body of a request.
+    /// Returns the complete JSON body of a request.
     pub(crate) fn body(&self, content: Content) -> Bytes {
         let mut body = BytesMut::with_capacity(self.room_for(content));
         body.put_u8(b'{');
@@ -115,14 +115,14 @@ impl Texts {
         for place in (0..self.digits).rev() {
             body.put_u8(HEX[(number >> (4 * place) & 15) as usize]);
         }
-        // Neither the digits nor the words have anything that JSON escapes.
+        // Neither the digits nor the words need JSON escaping.
         body.put_slice(self.rest(number).as_bytes());
         body.put_u8(b'"');
     }
 }
 
-/// Invented words, always the same ones: what is sent should take a compressor as much work, and give it as little, as what
-/// people write. One text again and again would be a twentieth of its size on a disk, and hide what storing it costs.
+/// Generates deterministic prose from invented words, so that it compresses about as well and as fast as real text. A
+/// single repeated text would shrink to a twentieth on disk and hide the cost of storing it.
 fn prose(bytes: usize) -> String {
     const CONSONANTS: &[u8] = b"tnshrdlcmwfgypbvkj";
     const VOWELS: &[u8] = b"eaoiu";
@@ -138,7 +138,7 @@ fn prose(bytes: usize) -> String {
     let words: Vec<String> = (0..WORDS).map(|_| word()).collect();
     let mut prose = String::with_capacity(bytes + 8);
     while prose.len() < bytes {
-        // The word of rank n is as frequent as 1/n (Zipf's law).
+        // The frequency of the word with rank n is proportional to 1/n (Zipf's law).
         let rank = (WORDS as f64).powf(below(1 << 20) as f64 / f64::from(1 << 20));
         prose.push_str(&words[rank as usize - 1]);
         prose.push(' ');
@@ -173,7 +173,7 @@ mod tests {
         let texts = Texts::new(256);
         let (one, other) = (texts.text(1), texts.text(2));
         let same = one.bytes().zip(other.bytes()).filter(|(one, other)| one == other);
-        // Of 16 digits nearly all are; of the rest about as many as of two letters of a language.
+        // Nearly all of the 16 digits match. The other bytes match only by chance.
         assert!(same.count() < 60);
         assert_eq!(one, Texts::new(256).text(1));
     }

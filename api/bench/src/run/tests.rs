@@ -14,7 +14,7 @@ async fn report<T: Target>(target: T, plan: Plan) -> Report {
     run(Arc::new(target), plan, Arc::default()).await
 }
 
-/// Answers after 1 ms, but for one second of the run, during which it answers nobody.
+/// Returns a handler that responds after 1 ms, but stalls all calls for one second, starting at `second`.
 fn stalls_from(second: u64) -> impl Fn(Call) -> std::pin::Pin<Box<dyn Future<Output = Result<(), Fault>> + Send>> {
     let begun = Instant::now();
     move |_| {
@@ -30,7 +30,7 @@ fn stalls_from(second: u64) -> impl Fn(Call) -> std::pin::Pin<Box<dyn Future<Out
     }
 }
 
-/// 100 a second for 10 s: a stall of 1 s concerns 100 of 1000, which had to wait for up to that second.
+/// At 100 per second for 10 s, a stall of 1 s delays 100 of the 1000 operations by up to that second.
 fn assert_the_stall_shows(report: &Report) {
     let times = report.times[0].percentiles;
     assert_eq!(times.count, 1000, "{report:?}");
@@ -51,7 +51,7 @@ async fn in_the_open_loop_a_stall_shows_in_the_percentiles() {
     assert_eq!(
         (open.late_starts, open.not_started),
         (0, 0),
-        "there was room for all of them"
+        "the in-flight limit was never reached"
     );
 }
 
@@ -64,12 +64,12 @@ async fn what_starts_late_for_want_of_room_counts_from_when_it_was_due() {
     let report = report(Fake::new(stalls_from(5)), plan(load)).await;
     assert_the_stall_shows(&report);
     let open = report.open_loop.unwrap();
-    // Ten of the hundred were under way.
+    // Ten of the 100 stalled operations had a free client and started on time.
     assert!((85..=92).contains(&open.late_starts), "{open:?}");
-    assert_eq!(open.not_started, 0, "all was caught up with");
+    assert_eq!(open.not_started, 0, "the backlog was cleared");
 }
 
-/// The mistake that the open loop is there to avoid, as a measure of it.
+/// Demonstrates coordinated omission, which the open loop avoids.
 #[tokio::test(start_paused = true)]
 async fn in_the_closed_loop_a_stall_hides() {
     let report = report(Fake::new(stalls_from(5)), plan(Load::Closed { clients: 1 })).await;
@@ -107,7 +107,7 @@ async fn the_closed_loop_has_one_operation_a_client() {
     });
     let report = report(fake, plan(CLOSED)).await;
     assert_eq!(most.load(Ordering::Relaxed), 4);
-    // The last of each client ends as the window does, and is timed without counting for the rate.
+    // Each client's last operation ends with the window, so it is timed but does not count towards the rate.
     assert_eq!((report.operations, report.times[0].percentiles.count), (396, 400));
     assert!((report.operations_per_second - 39.6).abs() < 1e-9);
     assert!(
@@ -116,7 +116,7 @@ async fn the_closed_loop_has_one_operation_a_client() {
     );
     assert_eq!(report.open_loop, None);
     let back = &report.read_back;
-    assert_eq!((back.asked, back.held), (400, 400), "every number is another");
+    assert_eq!((back.asked, back.held), (400, 400), "every operation is read back");
 }
 
 #[tokio::test(start_paused = true)]
@@ -181,7 +181,7 @@ async fn errors_are_counted_by_their_code() {
     assert_eq!(report.errors_count(), 400);
     assert_eq!(
         report.times[0].percentiles.count, 600,
-        "errors have no part in the times"
+        "failed operations are not timed"
     );
     assert_eq!((live.units(), live.errors()), (600, 400));
 }

@@ -1,13 +1,13 @@
-//! How a call ends that has no answer: as a refusal, as unknown, or because nobody could serve it.
+//! Chooses the error for a failed call: refused, outcome unknown, or unavailable.
 
 use std::time::Duration;
 
 use super::{Again, Request};
 use crate::error::Error;
 
-/// A refusal settles a request with a key, also when an earlier attempt may have been applied: the
-/// key makes the node answer what was decided then. Only what is checked before the key is looked
-/// up says nothing about that attempt, as does nearly every refusal where there is no key.
+/// Returns the final error for a refused attempt. If an earlier attempt may have been applied, the refusal is
+/// conclusive only when the node looked up the idempotency key and so returned the original result. Refusals before
+/// that lookup, and nearly all refusals of requests without a key, leave the outcome unknown.
 pub(super) fn settle(request: &Request, error: Error, uncertain: bool) -> Error {
     let Error::Refused(problem) = &error else {
         return error;
@@ -17,18 +17,18 @@ pub(super) fn settle(request: &Request, error: Error, uncertain: bool) -> Error 
     }
     Error::OutcomeUnknown {
         key: request.key().cloned(),
-        detail: format!("a repetition was refused: {error}"),
+        detail: format!("a retry was refused: {error}"),
     }
 }
 
-/// What each node said last. One entry a node at most, so the route's bound of nodes holds here too.
+/// The last failure of each node. With one entry per node, the route's limit on nodes bounds its size.
 #[derive(Default)]
 pub(super) struct LastWords(Vec<(usize, Again)>);
 
 impl LastWords {
     pub(super) fn hear(&mut self, node: usize, again: Again) {
         let spoke_before = self.0.iter().any(|(other, _)| *other == node);
-        // That a node was not given the time to answer says nothing new of it.
+        // An attempt cut short by the deadline says nothing new about the node.
         if again.cut_short && spoke_before {
             return;
         }
@@ -36,13 +36,13 @@ impl LastWords {
         self.0.push((node, again));
     }
 
-    /// Every one of so many nodes has a certificate that is not good here.
+    /// Returns whether the certificates of all `nodes` nodes were rejected.
     pub(super) fn are_untrusted(&self, nodes: usize) -> bool {
         self.0.len() == nodes && self.0.iter().all(|(_, again)| again.untrusted)
     }
 
-    /// The latest, but rather that of a node which answered: why a living node cannot serve says
-    /// more than that another one is dead.
+    /// Returns the latest failure, preferring one with a response. The reason why a live node cannot serve is more
+    /// useful than the fact that another node is down.
     fn best(mut self) -> Option<Again> {
         let answered = self.0.iter().rposition(|(_, again)| again.problem.is_some());
         let best = answered.or(self.0.len().checked_sub(1))?;
@@ -54,7 +54,7 @@ pub(super) fn give_up(request: &Request, words: LastWords, uncertain: bool, dead
     let best = words.best();
     let untrusted = best.as_ref().is_some_and(|again| again.untrusted);
     let (detail, problem) = best.map_or((String::new(), None), |again| (again.detail, again.problem));
-    let within = format!("not within {}", seconds(deadline));
+    let within = format!("no result in {}", seconds(deadline));
     let detail = if detail.is_empty() {
         within
     } else if untrusted {
@@ -72,7 +72,7 @@ pub(super) fn give_up(request: &Request, words: LastWords, uncertain: bool, dead
     Error::Unavailable { detail, problem }
 }
 
-/// As people say it: no finer than a hundredth.
+/// Formats a duration in seconds, rounded to hundredths.
 fn seconds(time: Duration) -> String {
     format!("{} s", (time.as_secs_f64() * 100.0).round() / 100.0)
 }

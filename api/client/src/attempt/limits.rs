@@ -1,4 +1,4 @@
-//! What a caller lays over the calls of a client: a deadline, a lock that guards writes, a circuit breaker.
+//! Optional limits on a client's calls: a deadline, a lock that guards writes, and a circuit breaker.
 
 use std::time::Instant;
 
@@ -15,38 +15,39 @@ pub(super) const IF_LOCK: HeaderName = HeaderName::from_static("if-lock");
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Limits {
     pub(crate) until: Option<Instant>,
-    /// `NAME;token=N`, with the name percent-encoded.
+    /// The `If-Lock` header: `NAME;token=N`, with the name percent-encoded.
     pub(crate) if_lock: Option<String>,
     breaker: Option<Breaker>,
 }
 
 impl Limits {
-    /// The earlier of a call's own end and the caller's.
+    /// Returns the earlier of the call's own deadline and the one set by `with_deadline`.
     pub(crate) fn end(&self, own: Instant) -> Instant {
         self.until.map_or(own, |until| until.min(own))
     }
 }
 
-/// Heartbeats and consumers that are started with such a client go without these limits.
+/// Heartbeats and consumers do not inherit these limits from the client that starts them.
 impl Client {
-    /// The same client, but all its calls end by this moment, waits included: for several calls that serve one request
-    /// of your own. An earlier deadline stays. A write that is cut off is [`Error::OutcomeUnknown`].
+    /// Returns a client whose calls all end by `until`, including any waiting. Use it to give several calls one shared
+    /// deadline. If this client already has an earlier deadline, that one applies. A write that is cut off fails with
+    /// [`Error::OutcomeUnknown`].
     pub fn with_deadline(&self, until: Instant) -> Self {
         let mut client = self.clone();
         client.limits.until = Some(self.limits.end(until));
         client
     }
 
-    /// The same client, but its writes are applied only while the lock is held, or the election led, with this token.
-    /// Otherwise they are refused as `lock_lost`.
+    /// Returns a client whose writes are applied only while `token` is the current fencing token of the lock or
+    /// election named `lock`. Otherwise they are refused with `lock_lost`.
     pub fn under_lock(&self, lock: &str, token: u64) -> Self {
         let mut client = self.clone();
         client.limits.if_lock = Some(format!("{};token={token}", encode(lock)));
         client
     }
 
-    /// The same client, but while the breaker is open its HTTP calls end at once as [`Error::Unavailable`]. A call that
-    /// no node served counts as a failure; a refusal is an answer.
+    /// Returns a client whose HTTP calls fail at once with [`Error::Unavailable`] while the breaker is open. A call
+    /// that no node served counts as a failure. A refusal counts as a success.
     pub fn with_breaker(&self, breaker: Breaker) -> Self {
         let mut client = self.clone();
         client.limits.breaker = Some(breaker);
@@ -64,7 +65,7 @@ impl Client {
             breaker.admit().map_err(|open| unavailable(open.to_string()))?;
         }
         let performed = self.perform(request, take).await;
-        // A wait that the caller's deadline cuts short says nothing about the nodes.
+        // If the caller's deadline cuts a wait short, the nodes are not at fault.
         let cuts_wait = self.limits.end(now + request.wait) < now + request.wait;
         match (breaker, &performed) {
             (None, _) | (_, Err(Error::Invalid(_))) => {}

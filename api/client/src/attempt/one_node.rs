@@ -1,7 +1,7 @@
 //! Requests that only one node can serve, such as those for the pieces of a backup.
 //!
-//! A load balancer picks the node itself. Each answer names its node, so the client repeats the request until the
-//! right node answers. This needs no setting in the load balancer.
+//! A load balancer picks the node itself. Each response names its node, so the client repeats the request until the
+//! right node responds. This needs no setting in the load balancer.
 
 use std::time::{Duration, Instant};
 
@@ -12,22 +12,22 @@ use super::{BODY_BYTES_MAX, Request, cause, hints, outcome};
 use crate::client::Client;
 use crate::error::Error;
 
-/// Names the node that a request is for, so that another node can refuse it.
+/// The header that names the node that a request is for, so that other nodes can refuse it.
 const FOR_NODE: HeaderName = HeaderName::from_static("x-quorate-for-node");
-/// Answers of other nodes at a load balancer, after which the next URL is tried. A random choice among five nodes
-/// misses so often in fewer than one of a million calls.
+/// The number of responses from wrong nodes behind a load balancer after which the next URL is tried. A random choice
+/// among five nodes misses this often in fewer than one in a million calls.
 const MISSES_MAX: u32 = 64;
-/// The same at a URL where only one node has ever answered. A random choice between two nodes picks the same one so
-/// often in fewer than one of a million calls.
+/// The limit on misses for a URL at which only one node has ever responded. A random choice between two nodes picks the
+/// same one this often in fewer than one in a million calls.
 const MISSES_AT_ONE_NODE_MAX: u32 = 20;
-/// A random pause up to this keeps parallel requests from following a round robin in step.
+/// The maximum random pause between tries. It keeps parallel requests from falling into step with a round robin.
 const PAUSE_MAX: Duration = Duration::from_millis(10);
 
 impl Client {
-    /// Sends a request without a body to this node, at each URL that may lead to it. The time of an attempt bounds
-    /// each silence, not the whole answer.
+    /// Sends a request without a body to `node`, trying each URL that may lead to it. The attempt time-out applies to
+    /// each period of silence, not to the whole response.
     pub(crate) async fn ask_node(&self, node: u64, request: &Request) -> Result<(HeaderMap, Bytes), Error> {
-        // A write is not sent to a URL on the mere chance that it leads to the node.
+        // Send a write only to URLs that are known to lead to the node.
         let urls = self.shared.route().urls_for(node, !request.is_write());
         let mut failed = None;
         for (index, url) in urls {
@@ -58,7 +58,7 @@ impl Client {
         request: &Request,
     ) -> Result<(reqwest::Response, Bytes), String> {
         let silence_max = self.options.attempt.min(self.options.deadline);
-        let silent = |_| format!("no answer within {} ms", silence_max.as_millis());
+        let silent = |_| format!("no response within {} ms", silence_max.as_millis());
         let (began, mut misses) = (Instant::now(), 0);
         let mut response = loop {
             let mut builder = self
@@ -86,13 +86,13 @@ impl Client {
                 (Some(other), _) if other != node => format!("node {other} answered the last one"),
                 // The load balancer has picked a node that is down.
                 (None, status @ 502..=504) => {
-                    format!("the last answer was {status}")
+                    format!("the last status was {status}")
                 }
                 _ => break response,
             };
             misses += 1;
             if misses >= misses_max || began.elapsed() >= self.options.deadline {
-                return Err(format!("node {node} answered none of {misses} requests there; {last}"));
+                return Err(format!("node {node} answered none of {misses} requests to this URL; {last}"));
             }
             tokio::time::sleep(PAUSE_MAX.mul_f64(rand::random_range(0.0..=1.0))).await;
         };
@@ -103,7 +103,7 @@ impl Client {
                 return Ok((response, body.into()));
             };
             if body.len() + chunk.len() > BODY_BYTES_MAX {
-                return Err(format!("the answer is larger than {BODY_BYTES_MAX} bytes"));
+                return Err(format!("the response is larger than {BODY_BYTES_MAX} bytes"));
             }
             body.extend_from_slice(&chunk);
         }
@@ -120,8 +120,8 @@ mod tests {
     use crate::Options;
     use crate::testing::{FakeNode, Reply, dead_url, problem};
 
-    /// A load balancer before nodes that cannot be reached directly. `pick` maps a request's number to its node.
-    /// Node 2 holds a backup.
+    /// Starts a load balancer in front of nodes that cannot be reached directly. `pick` maps a request's number to its
+    /// node. Node 2 holds a backup.
     async fn balancer(pick: fn(usize) -> u64) -> (FakeNode, Client) {
         let mut nodes = Vec::new();
         for id in 1..=3 {
@@ -164,7 +164,8 @@ mod tests {
         assert!(matches!(failed, Error::Unavailable { problem: None, .. }), "{failed}");
     }
 
-    /// A proxy that knows only node 1, which has this URL of its own. `own_error` is the proxy's answer in place of the node's.
+    /// Starts a proxy for node 1, whose direct URL is `own_url`. If `own_error` returns a status, the proxy responds
+    /// with it instead of forwarding.
     async fn proxy(own_url: &str, own_error: fn(&str, usize) -> Option<u16>) -> (FakeNode, Client) {
         let node = json!({"id": 1, "client_url": own_url, "peer_addr": "", "role": "voter", "state": "follower",
                           "last_log": 1, "applied": 1, "lag": 0});
@@ -193,7 +194,7 @@ mod tests {
         client.snapshot(1).await.unwrap();
     }
 
-    /// Sends the head and then `bytes` of 100 bytes, one every 30 ms.
+    /// Starts a server that announces a body of 100 bytes and sends `bytes` of them, one every 30 ms.
     async fn dripping(bytes: usize) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
@@ -213,7 +214,7 @@ mod tests {
         url
     }
 
-    /// The answers take 3 s. Server and client share a thread, so a busy machine delays both.
+    /// The responses take 3 s. Server and client share a thread, so a busy machine delays both.
     #[tokio::test]
     async fn an_answer_may_take_longer_than_an_attempt_while_it_makes_progress() {
         let client = async |bytes| {

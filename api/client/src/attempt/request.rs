@@ -1,4 +1,4 @@
-//! What is sent, and what sending it again does.
+//! A request, and the rules for retrying it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,38 +9,38 @@ use reqwest::{Method, StatusCode};
 
 use crate::upload::Uploading;
 
-/// One logical request; all its attempts send the same.
+/// One logical request. All its attempts send the same data.
 #[derive(Debug, Clone)]
 pub(crate) struct Request {
     pub(super) method: Method,
-    /// With the query, encoded.
+    /// The percent-encoded path and query.
     pub(super) path: String,
     pub(super) body: Option<(&'static str, Bytes)>,
-    /// In the place of a body.
+    /// A streamed upload, sent instead of `body`.
     pub(super) upload: Option<Arc<Uploading>>,
     repetition: Repetition,
     pub(super) headers: HeaderMap,
-    /// How long the node may wait by agreement, beside the time that it works on it.
+    /// How long the request asks the node to wait, in addition to the processing time.
     pub(super) wait: Duration,
 }
 
-/// What a second attempt of the same request does.
+/// The effect of retrying a request.
 #[derive(Debug, Clone)]
 enum Repetition {
-    /// Reads again.
+    /// A read, which is always safe to retry.
     Read,
-    /// A write with an idempotency key: happens once, and is answered as the first time.
+    /// A write with an idempotency key. It is applied once, and a retry gets the original response.
     Keyed(String),
-    /// A change whose every attempt asks for the same, and is decided anew.
+    /// A write without a key that is safe to repeat. The node evaluates each attempt separately.
     Idempotent,
-    /// The same, but whoever has asked for it can ask nothing more.
+    /// Like `Idempotent`, but a successful attempt invalidates the token, so a retry gets 401.
     SignOut,
-    /// Of a lock: twice is once, and that it is held by nobody with this token is so whatever became of an earlier
-    /// attempt. A key would be remembered by the cluster for a day, every few seconds another.
+    /// A lock renewal. Repeating it is harmless, and "not held with this token" is conclusive even after an uncertain
+    /// attempt. It has no key, because the cluster would store a new one every few seconds, each for a day.
     Renewal,
-    /// Of a lock: after it there is nothing to give back.
+    /// A lock release. After a successful attempt, a retry finds that the lock is not held.
     Release,
-    /// Takes no key and does something new each time, so it is not repeated after an attempt that may have arrived.
+    /// A write without a key that has a new effect each time. It is not retried if an attempt may have arrived.
     Never,
 }
 
@@ -57,7 +57,7 @@ impl Request {
         }
     }
 
-    /// A change that is no command of the log, so that no key is kept for it.
+    /// Creates an idempotent write that is not a command in the Raft log, and so has no idempotency key.
     pub(crate) fn change(method: Method, path: String, body: Option<(&'static str, Bytes)>) -> Self {
         Self {
             method,
@@ -124,13 +124,13 @@ impl Request {
         self
     }
 
-    /// For a read that is asked with `POST`.
+    /// Makes a read use `POST`.
     pub(crate) fn posted(mut self) -> Self {
         self.method = Method::POST;
         self
     }
 
-    /// Ends when an attempt has had its time.
+    /// Waits until an attempt has timed out. For an upload, only time without progress counts.
     pub(super) async fn overdue(&self, budget: Duration) {
         match &self.upload {
             Some(upload) => upload.stalled(budget).await,
@@ -159,9 +159,9 @@ impl Request {
         }
     }
 
-    /// After an attempt that may have removed it, "there is no such thing" says that it did, and after a sign-out
-    /// "there is no such session", and after a release "it is not held with this token". (With a
-    /// key the node remembers what it did, and answers that.)
+    /// Returns whether this error status shows that an earlier, uncertain attempt succeeded: 404 after a delete, 401
+    /// after a sign-out, or 412 after a release. Requests with a key do not need this, because the node returns the
+    /// original response.
     pub(super) fn is_done_by(&self, status: StatusCode, uncertain: bool) -> bool {
         let gone = match self.repetition {
             Repetition::Idempotent if self.method == Method::DELETE => StatusCode::NOT_FOUND,
@@ -176,10 +176,10 @@ impl Request {
         uncertain && status == gone
     }
 
-    /// Whether this refusal says all there is to know, also after an attempt that may have been applied.
+    /// Returns whether a refusal with this status is conclusive, even after an attempt that may have been applied.
     pub(super) fn is_settled_by(&self, status: u16) -> bool {
         match self.repetition {
-            // Checked before the key is looked up, these say nothing about that attempt.
+            // The node sends these statuses before it looks up the key, so they say nothing about the earlier attempt.
             Repetition::Keyed(_) => !matches!(status, 400 | 401 | 405 | 413 | 415),
             Repetition::Renewal => matches!(status, 404 | 412),
             _ => false,

@@ -1,4 +1,4 @@
-//! Retries and failover against nodes whose answers are written by hand.
+//! Tests of retries and failover against fake nodes.
 
 use std::time::{Duration, Instant};
 
@@ -33,7 +33,7 @@ fn sent() -> Reply {
     json(201, body)
 }
 
-/// With `X-Quorate-Node` and `X-Quorate-Leader`.
+/// Adds the headers `X-Quorate-Node` and `X-Quorate-Leader` to a reply.
 fn from_node(reply: Reply, node: u64, leader: &str) -> Reply {
     match reply {
         Reply::Whole(status, mut headers, body) => {
@@ -154,7 +154,7 @@ async fn a_429_waits_as_long_as_it_was_told() {
     let began = Instant::now();
     client(&[&node.url, &other.url]).send("r", &hello()).await.unwrap();
     assert!(began.elapsed() >= Duration::from_secs(1), "{:?}", began.elapsed());
-    assert_eq!(other.received().len(), 0, "another node is no way round the bound");
+    assert_eq!(other.received().len(), 0, "a 429 must not be evaded through another node");
 }
 
 #[tokio::test]
@@ -217,10 +217,10 @@ async fn a_full_disk_is_told_long_before_the_deadline() {
     let client = Client::new(&[&full.url], options).unwrap();
     let begun = Instant::now();
     let Err(Error::Unavailable { problem, .. }) = client.send("r", &hello()).await else {
-        panic!("nothing was applied, and it may be later");
+        panic!("a full disk must give Unavailable");
     };
     assert_eq!(problem.unwrap().code, "disk_full");
-    assert!(full.received().len() > 1, "it may pass in a moment");
+    assert!(full.received().len() > 1, "a full disk is retried briefly");
     assert!(begun.elapsed() < Duration::from_secs(30), "{:?}", begun.elapsed());
 }
 
@@ -236,7 +236,7 @@ async fn the_deadline_holds_and_says_that_nothing_was_applied() {
     let error = client.send("r", &hello()).await.unwrap_err();
     assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
     assert!(
-        matches!(&error, Error::Unavailable { detail, .. } if detail.starts_with("not within 0.4 s: ")),
+        matches!(&error, Error::Unavailable { detail, .. } if detail.starts_with("no result in 0.4 s: ")),
         "{error:?}"
     );
     let received = node.received();
@@ -267,11 +267,11 @@ async fn the_deadline_cuts_off_a_silent_node_and_the_outcome_is_unknown() {
     );
     assert!(
         matches!(client.user("alice").await.unwrap_err(), Error::Unavailable { .. }),
-        "a read has no outcome"
+        "a read never has an unknown outcome"
     );
 }
 
-/// What was asked and lost has changed nothing, so the next answer is the answer.
+/// A read whose response was lost has changed nothing, so the response to its retry is final.
 #[tokio::test]
 async fn a_read_that_is_refused_after_a_broken_connection_is_refused() {
     let node = FakeNode::start(|_, n| match n {
@@ -321,7 +321,7 @@ async fn writes_go_straight_to_a_leader_whose_url_was_learnt_from_the_cluster() 
     .await;
     let client = client(&[&follower.url]);
     client.send("r", &hello()).await.unwrap();
-    // The URLs are learnt beside the calls: until then writes go through the follower.
+    // The URLs are fetched in the background. Until then, writes go through the follower.
     let learnt = async {
         while client.endpoints().len() < 2 {
             tokio::task::yield_now().await;
@@ -331,12 +331,12 @@ async fn writes_go_straight_to_a_leader_whose_url_was_learnt_from_the_cluster() 
     client.send("r", &hello()).await.unwrap();
     assert_eq!(leader.received().len(), 1, "the second write went to the leader");
     client.user("alice").await.unwrap_err();
-    assert_eq!(follower.received().last().unwrap().method, "GET", "reads stay");
+    assert_eq!(follower.received().last().unwrap().method, "GET", "reads do not move");
 
     drop(leader);
     client.send("r", &hello()).await.unwrap();
     let last = follower.received().pop().unwrap();
-    assert_eq!(last.method, "POST", "a dead leader is left");
+    assert_eq!(last.method, "POST", "writes avoid a dead leader");
 }
 
 #[tokio::test]
@@ -414,7 +414,7 @@ async fn requests_are_as_the_contract_has_them() {
     }
 }
 
-/// Changes of the cluster have no key: what a repetition hears is decided anew.
+/// Cluster changes have no idempotency key, so the node evaluates each retry separately.
 #[tokio::test]
 async fn the_administrators_requests_are_as_the_contract_has_them() {
     let node = FakeNode::start(|request, _| match (request.method.as_str(), request.path.as_str()) {
@@ -492,7 +492,7 @@ async fn a_removal_whose_answer_was_lost_is_done_when_the_node_is_gone() {
         let removed = client(&[&node.url]).remove_node(3).await;
         assert_eq!(removed.is_ok(), done, "{removed:?}");
     }
-    // Elsewhere a key makes the node say what became of the first attempt, also if that was a 404.
+    // A write with a key gets the first attempt's result on a retry, so a 404 is a real refusal.
     let node = FakeNode::start(|_, n| match n {
         0 => refused(504, "commit_unknown", "unknown"),
         _ => refused(404, "not_found", "not_applied"),
@@ -513,7 +513,7 @@ async fn a_change_without_a_key_is_not_settled_by_a_refused_repetition() {
     assert!(matches!(error, Error::OutcomeUnknown { key: None, .. }), "{error:?}");
     assert!(error.to_string().ends_with("(safe to repeat)"), "{error}");
     let error = client(&[&node.url]).transfer(None).await.unwrap_err();
-    assert_eq!(error.code(), Some("conflict"), "refused at once, it is refused");
+    assert_eq!(error.code(), Some("conflict"), "refusing a first attempt is final");
 }
 
 #[tokio::test]
@@ -541,7 +541,7 @@ async fn a_living_nodes_words_are_told_rather_than_that_others_are_dead() {
             assert!(detail.contains("why (503 no_leader)"), "{detail}");
         }
     }
-    // An attempt for which no time is left takes nothing back.
+    // An attempt cut short by the deadline does not replace the node's earlier error.
     let slow = FakeNode::start(|_, n| match n {
         0 => refused(503, "no_leader", "not_applied"),
         _ => Reply::Silence,
@@ -550,7 +550,7 @@ async fn a_living_nodes_words_are_told_rather_than_that_others_are_dead() {
     let client = Client::new(&[&slow.url], quickly.clone()).unwrap();
     let error = client.user("alice").await.unwrap_err();
     assert!(error.to_string().contains("no_leader"), "{error}");
-    // Once it has died as well, what it said is no longer its last word.
+    // If the node then dies, the connection error replaces its earlier error.
     let dying = FakeNode::start(|_, n| match n {
         0 => refused(503, "no_leader", "not_applied"),
         _ => Reply::Close,
@@ -667,7 +667,7 @@ async fn signing_in_and_out_take_no_key() {
     );
 }
 
-/// Whoever has signed out is nobody: that is what a second attempt hears when the first one was applied.
+/// If the first sign-out was applied, the token is invalid and the retry gets 401.
 #[tokio::test]
 async fn a_sign_out_whose_answer_was_lost_is_settled_by_the_401_after_it() {
     for lost in [true, false] {
@@ -679,7 +679,7 @@ async fn a_sign_out_whose_answer_was_lost_is_settled_by_the_401_after_it() {
         let ended = client(&[&node.url]).sign_out().await;
         assert_eq!(ended.is_ok(), lost, "{ended:?}");
     }
-    // Another repeated change is not settled by it.
+    // For other writes, a 401 on a retry does not mean success.
     let node = FakeNode::start(|_, n| match n {
         0 => Reply::Close,
         _ => refused(401, "unauthenticated", "not_applied"),

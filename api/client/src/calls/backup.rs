@@ -1,4 +1,4 @@
-//! The whole state of the store, copied away from a node in pieces.
+//! Backups: downloading the whole state of the store from a node, in pieces.
 
 use bytes::Bytes;
 use schemars::JsonSchema;
@@ -10,23 +10,24 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::reading::Level;
 
-/// A state that a node holds for a while. Its files, one after the other, are cut into pieces.
+/// A copy of the store's state that one node holds for a limited time. Its files are concatenated and split into pieces
+/// for download.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Backup {
-    /// Names it where its pieces are asked for.
+    /// The backup's id, used to request its pieces.
     pub backup: String,
-    /// The node that holds it: no other has its pieces.
+    /// The id of the node that holds the backup. Only this node can serve its pieces.
     pub node: u64,
     pub taken_at: String,
     pub cluster_id: String,
     /// The cluster version.
     pub version: u32,
-    /// Everything up to here is in it.
+    /// The position up to which the backup includes all changes.
     pub position: String,
     pub bytes: u64,
-    /// The size of each piece but the last one.
+    /// The size of each piece except the last.
     pub piece_bytes: u64,
-    /// Pieces are counted from 1.
+    /// The number of pieces. They are numbered from 1.
     pub pieces: u64,
     pub files: Vec<BackupFile>,
 }
@@ -37,20 +38,20 @@ pub struct BackupFile {
     pub bytes: u64,
 }
 
-/// A piece as it came.
+/// A downloaded piece of a backup, not yet verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupPiece {
     pub bytes: Bytes,
-    /// SHA-256 of the bytes in hexadecimal digits, as the node made it: compare it.
+    /// The hexadecimal SHA-256 that the node computed. The caller should check `bytes` against it.
     pub sha256: String,
 }
 
-/// The header that has it.
+/// The response header that carries the SHA-256 of a piece.
 pub const SHA256_HEADER: &str = "x-quorate-sha256";
 
 impl Client {
-    /// Has a node hold its state as it is now. It may take some seconds: give [`Options::attempt`](crate::Options::attempt)
-    /// the time. For root.
+    /// Asks a node to take a backup of its current state and hold it for download. Requires root. This can take several
+    /// seconds, so set [`Options::attempt`](crate::Options::attempt) high enough.
     pub async fn begin_backup(&self, level: Level) -> Result<Backup, Error> {
         let level = match level {
             Level::Linearizable => None,
@@ -59,11 +60,11 @@ impl Client {
         self.read(with_query(path(&["backup"])?, &[("level", level)])).await
     }
 
-    /// A piece from the node that holds the backup, also through a load balancer. It may take any time while bytes
-    /// keep arriving. `not_found`: the node holds the backup no longer.
+    /// Downloads one piece from the node that holds the backup, through a load balancer if needed. The call does not
+    /// time out while data keeps arriving. It is refused with `not_found` if the node no longer holds the backup.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a node whose URL this client has not learnt (see [`Client::cluster`]).
+    /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn backup_piece(&self, node: u64, backup: &str, piece: u64) -> Result<BackupPiece, Error> {
         let request = Request::read(path(&["backup", backup, &piece.to_string()])?);
         let (headers, bytes) = self.ask_node(node, &request).await?;
@@ -74,7 +75,7 @@ impl Client {
                 sha256: sha256.to_owned(),
             }),
             None => Err(Error::BadResponse {
-                detail: format!("a piece of a backup without {SHA256_HEADER}"),
+                detail: format!("the backup piece has no {SHA256_HEADER} header"),
                 write: false,
             }),
         }

@@ -1,4 +1,4 @@
-//! Every change of the store, in order.
+//! The change feed: every change to the store, in order.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::schema;
 
-/// The events that changes have, and that filters may name.
+/// The event names that changes can have and that filters accept.
 pub const CHANGE_EVENTS: [&str; 17] = [
     "message",
     "edit",
@@ -34,18 +34,18 @@ pub const CHANGE_EVENTS: [&str; 17] = [
     "service",
 ];
 
-/// One change of the store, with the present content of what changed.
+/// One change to the store, with the current content of the changed object.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BusChange {
     #[schemars(with = "schema::Position")]
     pub position: String,
-    /// For example `message`. Later versions may add events.
+    /// The kind of change, such as `message`. Later versions may add more.
     pub event: String,
-    /// Absent for changes outside rooms.
+    /// The room of the change. Absent for changes outside rooms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// The content no longer exists, and `data` is `{}`.
+    /// Whether the content has since been deleted. If so, `data` is `{}`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gone: bool,
     pub data: Value,
@@ -54,29 +54,30 @@ pub struct BusChange {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangePage {
     pub changes: Vec<BusChange>,
-    /// The next request goes on from here.
+    /// The position to pass to the next request.
     #[schemars(with = "schema::Position")]
     pub position: String,
-    /// More has happened already.
+    /// Whether more changes are already available.
     pub more: bool,
 }
 
-/// Which changes to read. The default is all of them from now on, without waiting.
+/// Selects the changes to read. The default is all changes from now on, without waiting.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChangeQuery {
-    /// `now`, `start`, or the position of an earlier answer.
+    /// Where to start: `now`, `start`, or the position from an earlier response.
     pub position: Option<String>,
-    /// 1 to 1,000; none: 100.
+    /// The maximum number of changes, from 1 to 1,000. `None` means 100.
     pub limit: Option<u32>,
     /// How long the node waits for the first change, up to a minute.
     pub wait: Duration,
     pub room: Option<String>,
-    /// Empty: all events.
+    /// The events to include. An empty list includes all.
     pub events: Vec<String>,
 }
 
 impl Client {
-    /// One page of changes. Refused as `position_expired` if the position is older than what is kept.
+    /// Returns one page of changes. It is refused with `position_expired` if the store no longer keeps the changes
+    /// after the position.
     pub async fn changes(&self, query: &ChangeQuery) -> Result<ChangePage, Error> {
         let parameters = [
             ("position", query.position.clone()),

@@ -12,11 +12,11 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{present, schema};
 
-/// What one node says at `/readyz`.
+/// The result of one node's readiness check (`/readyz`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Readiness {
     pub endpoint: String,
-    /// Why it is not ready, where it is not.
+    /// `Ok` if the node is ready, or else the reason why it is not.
     pub ready: Result<(), String>,
 }
 
@@ -25,13 +25,14 @@ pub struct Cluster {
     pub cluster_id: String,
     pub version: u32,
     pub nodes: Vec<ClusterNode>,
-    /// Absent while no leader is known.
+    /// The leader's node id. Absent while no leader is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<u64>,
     pub term: u64,
-    /// How many more voters may fail. Only those count that answer and are current.
+    /// The number of further voter failures that the cluster can survive. Only voters that respond and are up to date
+    /// are counted.
     pub failures_tolerated: u64,
-    /// Changes of the membership under way, and those that have lately ended.
+    /// The membership changes that are in progress or have recently ended.
     pub changes: Vec<Change>,
 }
 
@@ -47,21 +48,22 @@ pub struct ClusterNode {
     pub last_log: u64,
     pub applied: u64,
     pub lag: u64,
-    /// Why the node does not count for `failures_tolerated`, if it has said so: it is behind, or it is refused.
+    /// The reason that the node gives for not counting towards `failures_tolerated`, such as being behind or being
+    /// refused by its peers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 }
 
-/// A node to add, or to put in the place of another.
+/// A node to add to the cluster, optionally replacing another.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewNode {
     #[schemars(with = "schema::NodeId")]
     pub id: u64,
-    /// `http://host:port`, or `https://host:port` from cluster version 4 on
+    /// The node's URL for clients: `http://host:port`, or `https://host:port` from cluster version 4 on.
     #[schemars(with = "schema::ClientUrl")]
     pub client_url: String,
-    /// `host:port`
+    /// The node's address for other nodes: `host:port`.
     #[schemars(with = "schema::PeerAddr")]
     pub peer_addr: String,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -69,7 +71,7 @@ pub struct NewNode {
     pub replaces: Option<u64>,
 }
 
-/// A change of the membership.
+/// A change to the cluster's membership.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
     pub kind: ChangeKind,
@@ -77,7 +79,7 @@ pub struct Change {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replaces: Option<u64>,
     pub step: ChangeStep,
-    /// In words: what it waits for, how far it is, or why it failed.
+    /// A description of what the change is waiting for, its progress, or why it failed.
     pub detail: String,
 }
 
@@ -99,11 +101,11 @@ pub enum ChangeStep {
     Failed,
 }
 
-/// Whom to hand leadership to.
+/// A request to transfer leadership.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Transfer {
-    /// None: the voter whose log is furthest.
+    /// The id of the new leader. If absent, the voter with the most up-to-date log is chosen.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NodeId")]
     pub to: Option<u64>,
@@ -114,13 +116,13 @@ pub struct NewLeader {
     pub leader: u64,
 }
 
-/// The hashes of all nodes' states after one entry of the log.
+/// The hashes of all nodes' states, each computed after the same log entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Verification {
-    /// Log index of that entry.
+    /// The index of the log entry after which the states were hashed.
     pub index: u64,
     pub revision: u64,
-    /// Every node has given a hash, and all are the same.
+    /// Whether every node returned a hash and all hashes are equal.
     pub agree: bool,
     pub nodes: Vec<NodeHash>,
 }
@@ -128,39 +130,40 @@ pub struct Verification {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeHash {
     pub id: u64,
-    /// 32 hexadecimal digits.
+    /// The hash of the node's state, as 32 hexadecimal digits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hash: Option<String>,
-    /// Why there is no hash.
+    /// The reason why the node returned no hash.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// Its hash is not the one that most nodes have.
+    /// Whether this node's hash differs from the one that most nodes have.
     pub differs: bool,
 }
 
 impl Client {
-    /// The cluster as the first node that answers sees it. Teaches this client the nodes' URLs.
+    /// Returns the cluster as seen by the first node that responds, and adds the nodes' URLs to this client.
     pub async fn cluster(&self) -> Result<Cluster, Error> {
         let cluster: Cluster = self.read(path(&["cluster"])?).await?;
         self.shared.route().learn(&cluster);
         Ok(cluster)
     }
 
-    /// Begins to add a node, or to put it in the place of another, and answers how far that is. To
-    /// ask again for what is under way or done changes nothing.
+    /// Starts adding or replacing a node, and returns the progress. Repeating the call for a change that is running or
+    /// finished is harmless.
     pub async fn add_node(&self, node: &NewNode) -> Result<Change, Error> {
         let request = Request::change(Method::POST, path(&["cluster", "nodes"])?, Some(json(node)));
         decode(&self.execute(&request).await?, true)
     }
 
-    /// Removes a node; returns when that is committed.
+    /// Removes a node, and returns once the removal is committed.
     pub async fn remove_node(&self, id: u64) -> Result<(), Error> {
         let path = path(&["cluster", "nodes", &id.to_string()])?;
         let request = Request::change(Method::DELETE, path, None);
         self.execute(&request).await.map(drop)
     }
 
-    /// Hands leadership to a voter (none: to the one whose log is furthest), and answers who leads.
+    /// Transfers leadership to the voter `to`, and returns the new leader's id. `None` chooses the voter with the most
+    /// up-to-date log.
     pub async fn transfer(&self, to: Option<u64>) -> Result<u64, Error> {
         let body = json(&Transfer { to });
         let request = Request::change(Method::POST, path(&["cluster", "transfer"])?, Some(body));
@@ -168,48 +171,49 @@ impl Client {
         Ok(leader)
     }
 
-    /// Has this one node begin a snapshot. Behind a load balancer, call [`Client::find_node`] first.
+    /// Asks one node to start a snapshot. Behind a load balancer, call [`Client::find_node`] first.
     ///
     /// # Errors
-    /// [`Error::Invalid`] for a node whose URL this client has not learnt (see [`Client::cluster`]).
+    /// [`Error::Invalid`] if this client does not know the node's URL. Call [`Client::cluster`] first.
     pub async fn snapshot(&self, node: u64) -> Result<(), Error> {
         let request = Request::change(Method::POST, path(&["cluster", "snapshot"])?, None);
         self.ask_node(node, &request).await.map(drop)
     }
 
-    /// Looks for a URL at which this node answers, also through load balancers, and remembers it. Returns the
-    /// answer's `Date` header: the clock of the node, or of a proxy before it.
+    /// Finds and remembers a URL that reaches this node, which may be a load balancer's. Returns the response's `Date`
+    /// header, which shows the clock of the node or of a proxy in front of it.
     pub async fn find_node(&self, node: u64) -> Result<Option<String>, Error> {
         let (headers, _) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
         Ok(headers.get(DATE).and_then(|date| date.to_str().ok()).map(str::to_owned))
     }
 
-    /// The cluster as this node sees it. Call [`Client::cluster`] first, which learns the node's URL.
+    /// Returns the cluster as seen by this node. Call [`Client::cluster`] first, so that the client knows the node's
+    /// URL.
     pub async fn cluster_as_seen_by(&self, node: u64) -> Result<Cluster, Error> {
         let (_, body) = self.ask_node(node, &Request::read(path(&["cluster"])?)).await?;
         decode(&body, false)
     }
 
-    /// This node's metrics, in Prometheus's text format. Call [`Client::cluster`] first.
+    /// Returns this node's metrics in the Prometheus text format. Call [`Client::cluster`] first.
     pub async fn metrics_of(&self, node: u64) -> Result<String, Error> {
         let (_, body) = self.ask_node(node, &Request::read("/metrics".to_owned())).await?;
         Ok(String::from_utf8_lossy(&body).into_owned())
     }
 
-    /// An error that says why, unless this node is ready. Call [`Client::cluster`] first.
+    /// Checks that this node is ready; otherwise the error gives the reason. Call [`Client::cluster`] first.
     pub async fn readiness_of(&self, node: u64) -> Result<(), Error> {
         self.ask_node(node, &Request::read("/readyz".to_owned()))
             .await
             .map(drop)
     }
 
-    /// Has every node hash its state at one entry of the log, and compares. It takes as long as the
-    /// slowest node needs for that: give [`Options::attempt`](crate::Options::attempt) the time.
+    /// Asks every node to hash its state at the same log entry, and compares the hashes. The call waits for the slowest
+    /// node, so set [`Options::attempt`](crate::Options::attempt) high enough.
     pub async fn verify(&self) -> Result<Verification, Error> {
         self.read(path(&["cluster", "verify"])?).await
     }
 
-    /// Asks each known node once, side by side, whether it is ready. Never fails as a whole.
+    /// Checks the readiness of all known endpoints concurrently, without retries, and returns a result for each.
     pub async fn readyz(&self) -> Vec<Readiness> {
         let asked = self.endpoints().into_iter().map(|endpoint| async {
             let answer = self.once(&endpoint, &Request::read("/readyz".to_owned())).await;

@@ -1,4 +1,4 @@
-//! Consumer groups. The loop of a member is in `consumer.rs`.
+//! Consumer groups. The loop that a group member runs is in `consumer.rs`.
 
 use std::time::Duration;
 
@@ -13,19 +13,20 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{present, schema};
 
-/// The settings of a group. They replace the earlier ones as a whole.
+/// The settings of a consumer group. They replace all earlier settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutGroup {
-    /// Moves an existing group and drops what is pending. Absent: a new group begins now, and an existing one stays.
+    /// The position to move the group to, which discards its pending changes. If absent, a new group starts now and an
+    /// existing group keeps its position.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::StartPosition")]
     pub position: Option<String>,
-    /// Only the changes of this room.
+    /// If set, only changes in this room are delivered.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// Only these events.
+    /// If set, only these events are delivered.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::ChangeEvents")]
     pub events: Option<Vec<String>>,
@@ -54,30 +55,30 @@ pub struct Group {
     pub progress: Progress,
 }
 
-/// How far a group or a hook has come.
+/// The progress of a consumer group or hook.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Progress {
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// All changes up to here are done.
+    /// The position up to which all changes have been processed.
     #[schemars(with = "schema::Position")]
     pub position: String,
-    /// Revisions of the store after `position`.
+    /// The number of store revisions after `position`.
     pub behind: u64,
     pub pending: u64,
-    /// Dead letters that are kept.
+    /// The number of stored dead letters (changes whose delivery failed too often).
     pub dead: u64,
-    /// Dead letters that were dropped because there were too many.
+    /// The number of dead letters that were discarded because there were too many.
     pub dropped: u64,
     pub delivered: u64,
     pub redelivered: u64,
     pub acked: u64,
-    /// The last changes that were no longer kept when their turn came.
+    /// The most recent range of changes that expired before they could be delivered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Lost>,
 }
 
-/// The changes between these positions are no longer kept, and were not delivered.
+/// A range of changes that expired from the store before they were delivered.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Lost {
     #[schemars(with = "schema::Position")]
@@ -93,7 +94,7 @@ pub struct GroupList {
     pub next_cursor: Option<String>,
 }
 
-/// What a member asks for.
+/// A request for the next deliveries of a consumer group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Next {
@@ -107,19 +108,20 @@ pub struct Next {
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Deliveries {
-    /// In order within each room.
+    /// The deliveries, in order within each room.
     pub deliveries: Vec<Delivery>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<Lost>,
 }
 
-/// A change that one member has until it acknowledges it, gives it back, or its time is over.
+/// A change that is assigned to one group member until the member acknowledges it, rejects it, or `visibility_ms` runs
+/// out.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Delivery {
-    /// New with each attempt.
+    /// The id for `ack` and `nack`. Each attempt has a new one.
     #[schemars(with = "schema::DeliveryId")]
     pub id: String,
-    /// From 1.
+    /// The number of this delivery attempt, starting at 1.
     pub attempt: u32,
     #[serde(flatten)]
     pub change: BusChange,
@@ -132,7 +134,7 @@ pub struct Acknowledge {
     pub ids: Vec<String>,
 }
 
-/// Gives deliveries back, together with the later ones of their rooms.
+/// Rejects deliveries so that they are delivered again, together with the later deliveries from the same rooms.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Nack {
@@ -141,19 +143,19 @@ pub struct Nack {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::NackDelay")]
     pub delay_ms: Option<u64>,
-    /// Shown with the dead letter.
+    /// The reason for the failure, shown if the change becomes a dead letter.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::BusReason")]
     pub reason: Option<String>,
 }
 
-/// A change that has failed too often.
+/// A change whose delivery has failed too often and is no longer retried.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeadLetter {
     #[serde(flatten)]
     pub change: BusChange,
     pub attempts: u32,
-    /// Of the last failure.
+    /// The reason for the last failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -168,7 +170,7 @@ pub struct DeadList {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Requeue {
-    /// Absent: the oldest dead letters.
+    /// The positions of the dead letters to deliver again. If absent, the oldest are chosen.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<schema::Position>")]
     pub positions: Option<Vec<String>>,
@@ -177,12 +179,12 @@ pub struct Requeue {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Requeued {
     pub requeued: u64,
-    /// Dead letters that remain.
+    /// The number of dead letters that remain.
     pub left: u64,
 }
 
 impl Client {
-    /// Makes the group, or replaces its settings.
+    /// Creates a consumer group, or replaces its settings.
     pub async fn put_group(&self, group: &str, settings: &PutGroup) -> Result<Group, Error> {
         let path = path(&["consumers", group])?;
         self.write(Method::PUT, path, Some(json(settings))).await
@@ -192,7 +194,7 @@ impl Client {
         self.read(path(&["consumers", group])?).await
     }
 
-    /// One page, by name; `limit` 1 to 500.
+    /// Returns one page of consumer groups, sorted by name. `limit` is 1 to 500.
     pub async fn groups(&self, limit: u32, cursor: Option<&str>) -> Result<GroupList, Error> {
         self.read(list(path(&["consumers"])?, limit, cursor)).await
     }
@@ -201,7 +203,8 @@ impl Client {
         self.write_silently(Method::DELETE, path(&["consumers", group])?).await
     }
 
-    /// Takes the next deliveries. All attempts share one key, so a failover gives the same deliveries.
+    /// Fetches the next deliveries. Retries use the same idempotency key, so they get the same deliveries after a
+    /// failover.
     pub async fn next_deliveries(&self, group: &str, next: &Next) -> Result<Deliveries, Error> {
         let path = path(&["consumers", group, "next"])?;
         let request = Request::write(Method::POST, path, Some(json(next)), self.next_key())
@@ -209,7 +212,7 @@ impl Client {
         decode(&self.execute(&request).await?, true)
     }
 
-    /// Says that the deliveries are done. Ids whose time is over are ignored.
+    /// Acknowledges deliveries as processed. The ids of expired deliveries are ignored.
     pub async fn ack(&self, group: &str, ids: Vec<String>) -> Result<(), Error> {
         let path = path(&["consumers", group, "ack"])?;
         let request = self.repeatable(Method::POST, path, Some(json(&Acknowledge { ids })));
@@ -221,13 +224,13 @@ impl Client {
         self.execute(&request).await.map(drop)
     }
 
-    /// One page, the oldest first; `limit` 1 to 500.
+    /// Returns one page of the group's dead letters, oldest first. `limit` is 1 to 500.
     pub async fn dead_letters(&self, group: &str, limit: u32, cursor: Option<&str>) -> Result<DeadList, Error> {
         self.read(list(path(&["consumers", group, "dead"])?, limit, cursor))
             .await
     }
 
-    /// Has dead letters delivered again.
+    /// Queues dead letters for delivery again.
     pub async fn requeue(&self, group: &str, which: &Requeue) -> Result<Requeued, Error> {
         let path = path(&["consumers", group, "dead", "requeue"])?;
         self.write(Method::POST, path, Some(json(which))).await

@@ -1,4 +1,4 @@
-//! Messages that are edited and redacted.
+//! Editing and redacting messages.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{Mentions, Message, schema};
 
-/// Another text for a message.
+/// The new text of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MessageEdit {
@@ -21,16 +21,16 @@ pub struct MessageEdit {
 /// An earlier text of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MessageRevision {
-    /// The change that brought the text.
+    /// The store revision at which this text was written.
     pub rev: u64,
     pub text: String,
-    /// When it was sent, or edited to be this.
+    /// The time of the send or edit that wrote this text.
     pub at: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RevisionList {
-    /// Oldest first.
+    /// The earlier texts, oldest first.
     pub revisions: Vec<MessageRevision>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
@@ -41,15 +41,15 @@ pub struct RevisionList {
 pub struct Edited {
     pub room: String,
     pub seq: u64,
-    /// Of this edit; the message may have been edited again since.
+    /// The revision of this edit. The message may have been edited again since.
     pub rev: u64,
-    /// The message's text when the event is delivered; absent if it was redacted since.
+    /// The message's text when the event is delivered. Absent if the message has since been redacted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
-    /// When the message was last edited.
+    /// The time of the message's last edit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub edited_at: Option<String>,
-    /// Whom the message mentions now.
+    /// The users that the message currently mentions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mentions: Option<Mentions>,
 }
@@ -65,20 +65,20 @@ pub struct Redacted {
 }
 
 impl Client {
-    /// Gives a message another text, and answers it. The earlier text stays among its revisions.
+    /// Replaces a message's text and returns the updated message. The earlier text is kept as a revision.
     pub async fn edit(&self, room: &str, seq: u64, text: &str) -> Result<Message, Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string()])?;
         let body = json(&MessageEdit { text: text.to_owned() });
         self.write(Method::PATCH, path, Some(body)).await
     }
 
-    /// Takes a message's content away, that of its revisions too.
+    /// Permanently removes a message's content and its earlier texts.
     pub async fn redact(&self, room: &str, seq: u64) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string()])?;
         self.write_silently(Method::DELETE, path).await
     }
 
-    /// One page of a message's earlier texts, oldest first; `limit` 1 to 500.
+    /// Returns one page of a message's earlier texts, oldest first. `limit` is 1 to 500.
     pub async fn revisions(
         &self,
         room: &str,

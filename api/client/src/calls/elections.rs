@@ -1,4 +1,4 @@
-//! Elections. A candidate that renews itself is in `heartbeat/candidate.rs`.
+//! Elections. `heartbeat/candidate.rs` has a candidate that renews itself automatically.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -17,7 +17,7 @@ use crate::wire::{present, schema};
 pub struct PutCandidate {
     #[schemars(with = "schema::HeartbeatTtl")]
     pub ttl_ms: u64,
-    /// For others to see, such as the candidate's address.
+    /// Data for others to read, such as the candidate's address.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::LockData")]
     pub data: Option<Value>,
@@ -29,10 +29,10 @@ pub struct Election {
     pub election: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// Absent if there is no candidate.
+    /// The current leader. Absent if there is no candidate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<ElectionLeader>,
-    /// In the order in which they came, so the leader is first.
+    /// The candidates in the order in which they entered, so the leader is first.
     pub candidates: Vec<Candidate>,
 }
 
@@ -40,7 +40,7 @@ pub struct Election {
 pub struct ElectionLeader {
     #[schemars(with = "schema::Name")]
     pub id: String,
-    /// For `If-Lock`. Each new leader has a larger one.
+    /// The fencing token, for use in `If-Lock`. Each new leader gets a larger one.
     #[schemars(with = "schema::Token")]
     pub token: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -52,7 +52,7 @@ pub struct ElectionLeader {
 pub struct Candidate {
     #[schemars(with = "schema::Name")]
     pub id: String,
-    /// Counted from before the request was sent.
+    /// The time until the candidate expires. Count it from just before you sent the request.
     pub expires_in_ms: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::LockData")]
@@ -60,14 +60,14 @@ pub struct Candidate {
 }
 
 impl Client {
-    /// Enters the election, or has the candidate's ttl begin anew.
+    /// Enters a candidate in the election, or restarts its ttl.
     pub async fn put_candidate(&self, election: &str, id: &str, candidate: &PutCandidate) -> Result<Election, Error> {
         let path = path(&["elections", election, "candidates", id])?;
         let request = self.repeatable(Method::PUT, path, Some(json(candidate)));
         decode(&self.execute(&request).await?, true)
     }
 
-    /// Withdraws the candidate. If it led, the next one leads at once.
+    /// Withdraws a candidate. If it was the leader, the next candidate takes over immediately.
     pub async fn delete_candidate(&self, election: &str, id: &str) -> Result<(), Error> {
         let path = path(&["elections", election, "candidates", id])?;
         self.write_silently(Method::DELETE, path).await

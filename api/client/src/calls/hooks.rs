@@ -1,4 +1,4 @@
-//! Outgoing hooks: the leader posts changes to a URL. A receiver checks them with `signature.rs`.
+//! Outgoing hooks, with which the leader posts changes to a URL. Receivers verify the requests with `signature.rs`.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -16,11 +16,12 @@ use crate::wire::{present, schema, word};
 pub struct PutHook {
     #[schemars(with = "schema::HookUrl")]
     pub url: String,
-    /// Only the changes of this room. An owner must name one.
+    /// If set, only changes in this room are sent. Required if the caller is only a room owner, not an admin or
+    /// service.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// Only these events.
+    /// If set, only these events are sent.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::ChangeEvents")]
     pub events: Option<Vec<String>>,
@@ -36,23 +37,23 @@ pub struct Hook {
     pub room: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<Vec<String>>,
-    /// Why nothing is sent. `PUT` resumes the hook.
+    /// The reason why the hook is paused, if it is. `PUT` resumes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub paused: Option<String>,
     #[serde(flatten)]
     pub progress: Progress,
 }
 
-/// The answer to `PUT`.
+/// A hook and its signing secret, as returned by `PUT`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HookWithSecret {
     #[serde(flatten)]
     pub hook: Hook,
-    /// `whsec_` and the key in base64, as Standard Webhooks writes it.
+    /// The signing secret in the Standard Webhooks format: `whsec_` followed by the key in base64.
     pub secret: String,
 }
 
-/// Without the secret.
+/// Omits the secret.
 impl std::fmt::Debug for HookWithSecret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("HookWithSecret")
@@ -98,7 +99,7 @@ pub struct HookDelivery {
     pub state: HookDeliveryState,
     pub event: String,
     pub attempts: u32,
-    /// Of the last failure.
+    /// The reason for the last failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -110,10 +111,10 @@ pub struct HookDeliveryList {
     pub next_cursor: Option<String>,
 }
 
-/// What a hook's URL gets.
+/// The request body that is posted to a hook's URL.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct HookEvent {
-    /// The event of the change.
+    /// The kind of change, such as `message`.
     #[serde(rename = "type")]
     pub event: String,
     #[schemars(with = "schema::Time")]
@@ -123,14 +124,15 @@ pub struct HookEvent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub room: Option<String>,
-    /// The content no longer exists, and `data` is `{}`.
+    /// Whether the content has since been deleted. If so, `data` is `{}`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub gone: bool,
     pub data: Value,
 }
 
 impl Client {
-    /// Makes the hook, or replaces its settings and resumes it. The secret stays the same.
+    /// Creates a hook, or replaces its settings and resumes it. The secret stays the same, unless an admin takes the
+    /// hook over from a room owner.
     pub async fn put_hook(&self, hook: &str, settings: &PutHook) -> Result<HookWithSecret, Error> {
         let path = path(&["hooks", hook])?;
         self.write(Method::PUT, path, Some(json(settings))).await
@@ -140,7 +142,7 @@ impl Client {
         self.read(path(&["hooks", hook])?).await
     }
 
-    /// One page, by name; `limit` 1 to 500.
+    /// Returns one page of hooks, sorted by name. `limit` is 1 to 500.
     pub async fn hooks(&self, limit: u32, cursor: Option<&str>) -> Result<HookList, Error> {
         self.read(list(path(&["hooks"])?, limit, cursor)).await
     }
@@ -149,7 +151,7 @@ impl Client {
         self.write_silently(Method::DELETE, path(&["hooks", hook])?).await
     }
 
-    /// One page; `limit` 1 to 500.
+    /// Returns one page of the hook's deliveries in the given state. `limit` is 1 to 500.
     pub async fn hook_deliveries(
         &self,
         hook: &str,
@@ -166,7 +168,7 @@ impl Client {
             .await
     }
 
-    /// Has a failed or delivered change sent again.
+    /// Sends a failed or already delivered change again.
     pub async fn retry_hook_delivery(&self, hook: &str, id: &str) -> Result<(), Error> {
         let path = path(&["hooks", hook, "deliveries", id, "retry"])?;
         self.write_silently(Method::POST, path).await

@@ -1,4 +1,4 @@
-//! Users whom another system signs in, with a JSON Web Token.
+//! Signing in with a JSON Web Token from another system.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -12,14 +12,14 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{present, schema};
 
-/// Whoever signs in by another system. It may gain fields: begin with [`JwtSession::new`].
+/// A request to sign in with a JSON Web Token. It may gain fields, so create it with [`JwtSession::new`].
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct JwtSession {
     #[schemars(with = "schema::Jwt")]
     pub jwt: String,
-    /// What the session is for, in words.
+    /// A label for the session, such as the name of the device.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Device")]
     pub device: Option<String>,
@@ -34,7 +34,7 @@ impl JwtSession {
     }
 }
 
-/// Without the token.
+/// Omits the token.
 impl std::fmt::Debug for JwtSession {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("JwtSession")
@@ -43,7 +43,7 @@ impl std::fmt::Debug for JwtSession {
     }
 }
 
-/// All ways to sign in.
+/// A request to sign in, with either a password or a JSON Web Token.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(try_from = "AnySession")]
 #[schemars(!try_from, untagged)]
@@ -81,19 +81,19 @@ impl TryFrom<AnySession> for SignIn {
             (None, None, None) => Err("missing fields `user` and `password`, or `jwt`"),
             (None, _, None) => Err("missing field `user`"),
             (_, None, None) => Err("missing field `password`"),
-            (_, _, Some(_)) => Err("`jwt` says who signs in: leave `user` and `password` away"),
+            (_, _, Some(_)) => Err("`jwt` cannot be combined with `user` or `password`"),
         }
     }
 }
 
-/// Who a user is to another system.
+/// A user's identity in another sign-in system.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Identity {
-    /// The claim `iss` of its tokens.
+    /// The `iss` claim of the system's tokens.
     #[schemars(with = "schema::Issuer")]
     pub issuer: String,
-    /// The claim `sub`.
+    /// The `sub` claim, which identifies the user in that system.
     #[schemars(with = "schema::Subject")]
     pub subject: String,
 }
@@ -103,7 +103,8 @@ pub struct IdentityList {
     pub identities: Vec<Identity>,
 }
 
-/// A user proves with a token who he is there; an admin may just say it.
+/// An identity to link to a user. Users prove it with a JSON Web Token; admins may give the issuer and subject
+/// directly.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(try_from = "AnyIdentity", untagged)]
 #[schemars(!try_from)]
@@ -119,7 +120,7 @@ pub struct IdentityProof {
     pub jwt: String,
 }
 
-/// Without the token.
+/// Omits the token.
 impl std::fmt::Debug for IdentityProof {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("IdentityProof(…)")
@@ -150,26 +151,26 @@ impl TryFrom<AnyIdentity> for NewIdentity {
 }
 
 impl Client {
-    /// Signs in with the token of another system, which the nodes must know. With a client that has a session's token, that
-    /// session lasts longer. Go on with [`Client::with_token`].
+    /// Signs in with a JSON Web Token from an issuer that the nodes are configured to trust. If this client already has
+    /// a session token, that session is extended. Pass the returned token to [`Client::with_token`].
     pub async fn sign_in_by_jwt(&self, session: &JwtSession) -> Result<Session, Error> {
-        // Repeated, it makes another session, and the one whose token nobody has ends by itself.
+        // A retry may create a second session. Nobody has the first one's token, and it simply expires.
         let request = Request::change(Method::POST, path(&["sessions"])?, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }
 
-    /// By whom the user can be signed in.
+    /// Returns the external identities with which the user can sign in.
     pub async fn identities(&self, user: &str) -> Result<IdentityList, Error> {
         self.read(path(&["users", user, "identities"])?).await
     }
 
-    /// Lets another system sign the user in.
+    /// Links an external identity to the user, so that the user can sign in with it.
     pub async fn add_identity(&self, user: &str, identity: &NewIdentity) -> Result<(), Error> {
         let path = path(&["users", user, "identities"])?;
         self.write_body_silently(Method::POST, path, json(identity)).await
     }
 
-    /// Does so no longer. Sessions go on.
+    /// Unlinks an external identity from the user. Existing sessions stay valid.
     pub async fn remove_identity(&self, user: &str, identity: &Identity) -> Result<(), Error> {
         let query = [
             ("issuer", Some(identity.issuer.clone())),

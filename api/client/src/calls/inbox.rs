@@ -1,4 +1,4 @@
-//! Everything that concerns the caller, from all his rooms.
+//! The overview of the caller's rooms, and the feed of events from all of them.
 
 use std::time::Duration;
 
@@ -15,52 +15,52 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::schema;
 
-/// A room as one of its members finds it.
+/// A room with the caller's membership details and unread counts.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Summary {
     #[serde(flatten)]
     pub room: Room,
-    /// The caller's.
+    /// The caller's role in the room.
     pub role: Role,
-    /// The room's last seq when he joined.
+    /// The room's last seq when the caller joined.
     #[schemars(with = "schema::Seq")]
     pub joined_seq: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_message: Option<Message>,
-    /// How far the caller has read.
+    /// The seq up to which the caller has read.
     #[serde(default)]
     #[schemars(with = "schema::Seq")]
     pub read: u64,
-    /// How many messages he has not.
+    /// The number of unread messages.
     #[serde(default)]
     pub unread: u64,
-    /// How many of them mention him: counted up to 100.
+    /// The number of unread messages that mention the caller, counted up to 100.
     #[serde(default)]
     pub mentions: u64,
-    /// He wants no notifications.
+    /// Whether the caller has turned off notifications for this room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub muted: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Overview {
-    /// The feed goes on from here.
+    /// The position from which to follow the feed to keep this overview up to date.
     pub position: String,
-    /// The most recently active first.
+    /// The caller's rooms, most recently active first.
     pub rooms: Vec<Summary>,
-    /// Rooms that the caller may come into: on the first page.
+    /// The caller's pending invitations. Only on the first page.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invitations: Vec<Invitation>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }
 
-/// Something that concerns the caller.
+/// An event in the caller's feed.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FeedEvent {
-    /// For example `message`.
+    /// The kind of event, such as `message`.
     pub event: String,
-    /// Whoever has seen it goes on here.
+    /// The position from which to resume after this event.
     pub position: String,
     pub data: serde_json::Value,
 }
@@ -68,25 +68,25 @@ pub struct FeedEvent {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Sync {
     pub events: Vec<FeedEvent>,
-    /// Ask for what comes behind it.
+    /// The position to pass to the next request.
     pub position: String,
-    /// More has happened already.
+    /// Whether more events are already available.
     pub more: bool,
 }
 
 impl Client {
-    /// The caller's rooms, the most recently active first, each with its last message.
+    /// Returns one page of the caller's rooms, most recently active first, each with its last message.
     pub async fn overview(&self, limit: u32, cursor: Option<&str>) -> Result<Overview, Error> {
         self.read(super::list(path(&["overview"])?, limit, cursor)).await
     }
 
-    /// One room of the overview.
+    /// Returns an overview that contains only this room.
     pub async fn summary(&self, room: &str) -> Result<Overview, Error> {
         let query = [("room", Some(room.to_owned()))];
         self.read(with_query(path(&["overview"])?, &query)).await
     }
 
-    /// Everything that concerns the caller behind a position. Where there is nothing yet, the node waits so long for it.
+    /// Returns the events in the caller's feed after `position`. If there are none yet, waits up to `wait` for one.
     pub async fn sync(&self, position: Option<&str>, wait: Duration) -> Result<Sync, Error> {
         let query = [
             ("position", position.map(str::to_owned)),

@@ -16,24 +16,24 @@ use crate::wire::{present, schema};
 pub struct NewIncoming {
     #[schemars(with = "schema::Name")]
     pub name: String,
-    /// The member from whom the messages come. Absent: the caller. Only admins may name another.
+    /// The member in whose name messages are posted. Defaults to the caller. Only admins may name someone else.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,
 }
 
-/// A new incoming hook. Its URL is shown only this once.
+/// A new incoming hook with its URL, which is not shown again.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct IncomingWithUrl {
     #[schemars(with = "schema::Name")]
     pub name: String,
     #[schemars(with = "schema::Name")]
     pub sender: String,
-    /// Whoever knows it can post to the room.
+    /// The secret URL. Anyone who knows it can post to the room.
     pub url: String,
 }
 
-/// Without the URL.
+/// Omits the URL.
 impl std::fmt::Debug for IncomingWithUrl {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("IncomingWithUrl")
@@ -47,7 +47,7 @@ impl std::fmt::Debug for IncomingWithUrl {
 pub struct Incoming {
     #[schemars(with = "schema::Name")]
     pub name: String,
-    /// Absent if the user was deleted.
+    /// The member in whose name messages are posted. Absent if that user was deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,
@@ -59,15 +59,18 @@ pub struct IncomingList {
 }
 
 impl Client {
-    /// The same name again gets a new URL, and the old one stops working. The call takes no key, and is not repeated
-    /// after [`Error::OutcomeUnknown`]: a first attempt that arrives late would replace the URL that the caller got.
+    /// Creates an incoming hook. If the name exists, the hook gets a new URL and the old one stops working.
+    ///
+    /// The call has no idempotency key, so after an attempt that may have arrived it fails with
+    /// [`Error::OutcomeUnknown`] instead of retrying. A delayed first attempt could otherwise replace the URL that the
+    /// retry returned.
     pub async fn create_incoming(&self, room: &str, new: &NewIncoming) -> Result<IncomingWithUrl, Error> {
         let path = path(&["rooms", room, "incoming"])?;
         let request = Request::unrepeatable(path, json(new));
         decode(&self.execute(&request).await?, true)
     }
 
-    /// All incoming hooks of the room, without their URLs.
+    /// Returns all incoming hooks of the room, without their URLs.
     pub async fn incoming(&self, room: &str) -> Result<IncomingList, Error> {
         self.read(path(&["rooms", room, "incoming"])?).await
     }

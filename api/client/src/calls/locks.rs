@@ -1,40 +1,40 @@
-//! Locks, as they are written; the calls are those of `lock.rs`.
+//! The JSON types of locks. The calls are in `lock.rs`.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::wire::{present, schema, word};
 
-/// How a lock is taken.
+/// Whether a lock has one holder or can have several.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 pub enum LockMode {
     #[default]
     Exclusive,
-    /// Together with others who share it; from cluster version 4 on.
+    /// Held together with other shared holders. Requires cluster version 4 or later.
     Shared,
 }
 
 word!(LockMode { "exclusive" => Exclusive, "shared" => Shared });
 
-/// Who wants a lock, for how long, and how long he waits for it.
+/// A request to acquire a lock.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcquireLock {
-    /// A label for people, 1 to 128 bytes.
+    /// A human-readable label for the holder, 1 to 128 bytes.
     #[schemars(with = "schema::LockOwner")]
     pub owner: String,
-    /// 100 to 3,600,000, counted from the grant.
+    /// How long the lock lasts after the grant unless renewed: 100 to 3,600,000 ms.
     #[schemars(with = "schema::LockTtl")]
     pub ttl_ms: u64,
-    /// 0 to 3,600,000; absent or 0: now or never.
+    /// How long to wait for the lock: 0 to 3,600,000 ms. If absent or 0, the request does not wait.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::LockWait")]
     pub wait_ms: Option<u64>,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::LockModeAsked")]
     pub mode: Option<LockMode>,
-    /// Any JSON value but null, at most 4 KiB: what a holder says of himself.
+    /// Information about the holder for others to read: any JSON value except null, at most 4 KiB.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::LockData")]
     pub data: Option<serde_json::Value>,
@@ -45,7 +45,7 @@ pub struct AcquireLock {
 pub struct RenewLock {
     #[schemars(with = "schema::Token")]
     pub token: u64,
-    /// Absent: the one that it was taken with.
+    /// The new ttl. If absent, the ttl with which the lock was acquired.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::LockTtl")]
     pub ttl_ms: Option<u64>,
@@ -56,22 +56,23 @@ pub struct RenewLock {
 pub struct HeldLock {
     pub lock: String,
     pub owner: String,
-    /// The fencing token: it grows with every grant.
+    /// The fencing token, which increases with every grant.
     pub token: u64,
     pub mode: LockMode,
-    /// Counted from before the request was sent; 0: it may be lost already.
+    /// The time until the lock expires. Count it from just before you sent the request. If 0, the lock may already be
+    /// lost.
     pub expires_in_ms: u64,
 }
 
-/// A lock as everybody sees it.
+/// The holders and waiters of a lock.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Lock {
     pub lock: String,
     pub mode: LockMode,
     pub holders: Vec<LockHolder>,
-    /// First come, first served; the first hundred of them.
+    /// The first 100 waiters, in the order in which they will get the lock.
     pub queue: Vec<LockWaiter>,
-    /// How many wait, shown or not.
+    /// The total number of waiters, including those not listed in `queue`.
     pub waiters: u64,
     pub last_token: u64,
     pub rev: u64,
@@ -100,28 +101,28 @@ pub struct LockList {
     pub next_cursor: Option<String>,
 }
 
-// The next types are what nodes answer. `Lock`, `LockWaiter` and `LockList` read a part of the same JSON: programs write
-// them out whole, so they cannot gain fields.
+// The following types are the full responses. `Lock`, `LockWaiter` and `LockList` parse a subset of the same JSON.
+// Those cannot gain fields, because that would break programs that build them with struct literals.
 
-/// A lock as everybody sees it.
+/// The holders and waiters of a lock.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Lock")]
 pub struct LockStatus {
     pub lock: String,
-    /// How it is held; `exclusive` if it is free.
+    /// The mode in which the lock is held, or `exclusive` if it is free.
     pub mode: LockMode,
-    /// The exclusive holder, or the first hundred of those who share it.
+    /// The exclusive holder, or the first 100 shared holders.
     pub holders: Vec<LockHolder>,
-    /// How many hold it, shown or not.
+    /// The total number of holders, including those not listed in `holders`.
     #[serde(default)]
     pub holder_count: u64,
-    /// First come, first served; the first hundred of them.
+    /// The first 100 waiters, in the order in which they will get the lock.
     pub queue: Vec<QueuedWaiter>,
-    /// How many wait, shown or not.
+    /// The total number of waiters, including those not listed in `queue`.
     pub waiters: u64,
     pub last_token: u64,
     pub rev: u64,
-    /// The last time that it was broken.
+    /// The most recent forced release of the lock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub broken: Option<LockBroken>,
 }
@@ -135,7 +136,7 @@ pub struct QueuedWaiter {
     pub mode: LockMode,
 }
 
-/// Somebody ended all holders of a lock.
+/// A record of who forcibly released a lock, and why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LockBroken {
     #[schemars(with = "schema::Name")]

@@ -49,12 +49,13 @@ pub struct MemberList {
 word!(Role { "owner" => Owner, "moderator" => Moderator, "member" => Member });
 
 impl Client {
-    /// One page of a room's members; `limit` 1 to 500.
+    /// Returns one page of a room's members. `limit` is 1 to 500.
     pub async fn members(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<MemberList, Error> {
         self.read(list(path(&["rooms", room, "members"])?, limit, cursor)).await
     }
 
-    /// Adds a member, or gives him another role. Without a role: `member`, or what he is.
+    /// Adds a member or changes a member's role. If `role` is `None`, a new member gets the role `member` and an
+    /// existing member's role is unchanged.
     pub async fn put_member(&self, room: &str, user: &str, role: Option<Role>) -> Result<Member, Error> {
         let body = json(&PutMember { role });
         self.write(Method::PUT, path(&["rooms", room, "members", user])?, Some(body))

@@ -30,7 +30,7 @@ pub struct NewMessage {
     pub attributes: Option<Attributes>,
 }
 
-/// A message of a batch. `sender` and `sent_at` are for root's imports.
+/// A message in a batch. Root and admins may set `sender` and `sent_at` to import messages.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BatchMessage {
@@ -102,7 +102,8 @@ pub struct Message {
     pub rev: u64,
     #[schemars(with = "schema::Name")]
     pub sender: String,
-    /// Stays when the sender is renamed; 0 for root. Absent only while nodes of an older release are there.
+    /// The sender's user id, which survives renames; 0 for root. It can be absent while the cluster still has nodes of
+    /// an older release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sender_id: Option<u64>,
     #[schemars(with = "schema::Time")]
@@ -118,7 +119,7 @@ pub struct Message {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub reply_to: Option<u64>,
-    /// The message that it answers in a thread of its own.
+    /// The seq of the thread's root message, if this message is a reply in a thread.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub thread: Option<u64>,
@@ -127,7 +128,8 @@ pub struct Message {
     pub mentions: Option<Mentions>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<super::File>,
-    /// How many messages of the room count as unread, up to this one; absent where it is 0.
+    /// The running total of the room's messages that count towards unread counts, up to and including this one. Absent
+    /// if 0.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub count: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -162,14 +164,14 @@ impl Client {
             .await
     }
 
-    /// Sends 1 to 1000 messages, all or none.
+    /// Sends 1 to 1000 messages atomically: either all are stored or none.
     pub async fn send_batch(&self, room: &str, messages: Vec<BatchMessage>) -> Result<SentBatch, Error> {
         let body = json(&Batch { messages });
         self.write(Method::POST, path(&["rooms", room, "messages", "batch"])?, Some(body))
             .await
     }
 
-    /// A page of a room's history, oldest first; `limit` 1 to 500.
+    /// Returns one page of a room's history, oldest first. `limit` is 1 to 500.
     pub async fn history(&self, room: &str, from: &PageFrom, limit: u32, level: Level) -> Result<MessagePage, Error> {
         self.read(history_path(room, from, limit, level, None)?).await
     }

@@ -1,4 +1,4 @@
-//! Who may come into a room, and what is taken out of it.
+//! Moderation: bans, invitations, bulk redactions and reports.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -10,16 +10,16 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{Message, RoomKind, present, schema};
 
-/// For how long somebody is banned, and why. It may gain fields: begin with the default.
+/// The duration and reason of a ban. It may gain fields, so start from the default value.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewBan {
-    /// For ever without it.
+    /// The time at which the ban ends. If absent, the ban is permanent.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::GivenTime")]
     pub until: Option<String>,
-    /// The user reads it too.
+    /// The reason for the ban, which the banned user can read too.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Title")]
     pub reason: Option<String>,
@@ -29,7 +29,7 @@ pub struct NewBan {
 pub struct Ban {
     #[schemars(with = "schema::Name")]
     pub user: String,
-    /// Who has banned him.
+    /// The user who issued the ban.
     pub by: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -47,7 +47,7 @@ pub struct BanList {
     pub next_cursor: Option<String>,
 }
 
-/// A room that the caller may come into.
+/// A room to which the caller is invited.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Invitation {
     #[schemars(with = "schema::Name")]
@@ -56,7 +56,7 @@ pub struct Invitation {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Title")]
     pub title: Option<String>,
-    /// Who has invited him.
+    /// The user who sent the invitation.
     pub by: String,
     #[schemars(with = "schema::Time")]
     pub at: String,
@@ -67,7 +67,7 @@ pub struct InvitationList {
     pub invitations: Vec<Invitation>,
 }
 
-/// Somebody who may come into a room.
+/// A user who is invited to a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Invited {
     #[schemars(with = "schema::Name")]
@@ -82,7 +82,8 @@ pub struct InvitedList {
     pub invited: Vec<Invited>,
 }
 
-/// Everything that one person has said in a room. Give one of `sender` and `sender_id`; begin with the default.
+/// A request to redact one user's messages in a room. Set either `sender` or `sender_id`. It may gain fields, so start
+/// from the default value.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -90,7 +91,7 @@ pub struct NewRedactions {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,
-    /// Also of a user who is gone.
+    /// The sender's user id, which also works for a deleted user.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     pub sender_id: Option<u64>,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -101,10 +102,10 @@ pub struct NewRedactions {
     pub before: Option<u64>,
 }
 
-/// How far they are.
+/// The progress of redacting one user's messages in a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Redactions {
-    /// Absent if the user is gone.
+    /// The sender's name. Absent if the user was deleted.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub sender: Option<String>,
@@ -112,7 +113,7 @@ pub struct Redactions {
     pub by: String,
     #[schemars(with = "schema::Time")]
     pub at: String,
-    /// Messages, until now.
+    /// The number of messages redacted so far.
     pub redacted: u64,
     pub done: bool,
 }
@@ -129,10 +130,10 @@ pub struct NewReport {
     pub reason: String,
 }
 
-/// A message that somebody has reported.
+/// A user's report about a message.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Report {
-    /// Its number.
+    /// The report's id.
     pub report: u64,
     #[schemars(with = "schema::Name")]
     pub room: String,
@@ -142,66 +143,66 @@ pub struct Report {
     pub reason: String,
     #[schemars(with = "schema::Time")]
     pub at: String,
-    /// As it is now. Absent if it is gone.
+    /// The message in its current state. Absent if it no longer exists.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<Message>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReportList {
-    /// Oldest first.
+    /// The open reports, oldest first.
     pub reports: Vec<Report>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }
 
 impl Client {
-    /// Bans somebody from a room: he is no member any more, and may neither read nor write.
+    /// Bans a user from a room. The user loses membership and can neither read nor write there.
     pub async fn ban(&self, room: &str, user: &str, ban: &NewBan) -> Result<(), Error> {
         let path = path(&["rooms", room, "bans", user])?;
         self.write_body_silently(Method::PUT, path, json(ban)).await
     }
 
-    /// Lifts the ban.
+    /// Lifts a user's ban.
     pub async fn unban(&self, room: &str, user: &str) -> Result<(), Error> {
         self.write_silently(Method::DELETE, path(&["rooms", room, "bans", user])?)
             .await
     }
 
-    /// Who is banned from a room; `limit` 1 to 500.
+    /// Returns one page of a room's bans. `limit` is 1 to 500.
     pub async fn bans(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<BanList, Error> {
         self.read(list(path(&["rooms", room, "bans"])?, limit, cursor)).await
     }
 
-    /// Lets somebody come into a room by himself: with [`Client::put_member`].
+    /// Invites a user to a room. The user can then join with [`Client::put_member`].
     pub async fn invite(&self, room: &str, user: &str) -> Result<(), Error> {
         self.write_silently(Method::PUT, path(&["rooms", room, "invitations", user])?)
             .await
     }
 
-    /// Takes an invitation back, or declines it.
+    /// Withdraws or declines an invitation.
     pub async fn uninvite(&self, room: &str, user: &str) -> Result<(), Error> {
         self.write_silently(Method::DELETE, path(&["rooms", room, "invitations", user])?)
             .await
     }
 
-    /// Who is invited to a room.
+    /// Returns the users who are invited to a room.
     pub async fn invited(&self, room: &str) -> Result<InvitedList, Error> {
         self.read(path(&["rooms", room, "invitations"])?).await
     }
 
-    /// Where the caller is invited.
+    /// Returns the rooms to which the caller is invited.
     pub async fn invitations(&self) -> Result<InvitationList, Error> {
         self.read(path(&["me", "invitations"])?).await
     }
 
-    /// Begins to redact everything that one person has said in a room.
+    /// Starts redacting one user's messages in a room, in the background.
     pub async fn redact_all_of(&self, room: &str, whose: &NewRedactions) -> Result<(), Error> {
         let path = path(&["rooms", room, "redactions"])?;
         self.write_body_silently(Method::POST, path, json(whose)).await
     }
 
-    /// How far such redactions are.
+    /// Returns the progress of the room's bulk redactions.
     pub async fn redactions(&self, room: &str) -> Result<RedactionsList, Error> {
         self.read(path(&["rooms", room, "redactions"])?).await
     }
@@ -215,12 +216,12 @@ impl Client {
         self.write_body_silently(Method::POST, path, body).await
     }
 
-    /// What is reported and not dealt with yet, oldest first: for admins; `limit` 1 to 500.
+    /// Returns one page of open reports, oldest first. Requires an admin. `limit` is 1 to 500.
     pub async fn reports(&self, limit: u32, cursor: Option<&str>) -> Result<ReportList, Error> {
         self.read(list(path(&["reports"])?, limit, cursor)).await
     }
 
-    /// The report is dealt with.
+    /// Closes a report that has been dealt with.
     pub async fn close_report(&self, report: u64) -> Result<(), Error> {
         self.write_silently(Method::DELETE, path(&["reports", &report.to_string()])?)
             .await

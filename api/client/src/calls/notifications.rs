@@ -1,4 +1,4 @@
-//! Where users are notified, and of what.
+//! Push notifications: devices and settings.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -13,16 +13,16 @@ use crate::wire::{Attributes, present, schema, word};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PushKey {
-    /// In base64url: the `applicationServerKey` of a browser's subscription.
+    /// The key in base64url, to use as `applicationServerKey` in a browser's subscription.
     pub public_key: String,
 }
 
-/// Where a device is reached: one of the two.
+/// The destination of a device's notifications. Set either `url` or `web_push`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct PushTarget {
-    /// A web hook, which gets each notification as JSON in a POST.
+    /// The URL of a web hook, to which each notification is posted as JSON.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub url: Option<String>,
@@ -47,7 +47,7 @@ impl PushTarget {
     }
 }
 
-/// What a browser's `PushSubscription.toJSON()` gives. Its other fields are ignored.
+/// The result of a browser's `PushSubscription.toJSON()`. Other fields are ignored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebPush {
     pub endpoint: String,
@@ -55,7 +55,7 @@ pub struct WebPush {
     pub keys: WebPushKeys,
 }
 
-/// Both in base64url.
+/// The keys of a Web Push subscription, both in base64url.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WebPushKeys {
     pub p256dh: String,
@@ -74,7 +74,7 @@ pub struct PushDevice {
     #[schemars(with = "schema::Name")]
     pub device: String,
     pub kind: DeviceKind,
-    /// The web hook, or the endpoint of the subscription.
+    /// The URL of the web hook, or the endpoint of the Web Push subscription.
     pub url: String,
     /// The device is removed when this session ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -91,7 +91,7 @@ pub struct DeviceList {
     pub devices: Vec<PushDevice>,
 }
 
-/// Which messages notify. `mentions` includes all messages of direct rooms.
+/// The messages that trigger a notification. `mentions` also includes all messages in direct rooms.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
@@ -104,19 +104,19 @@ pub enum NotificationLevel {
 
 word!(NotificationLevel { "all" => All, "mentions" => Mentions, "nothing" => Nothing });
 
-/// A part of each day without notifications. It may pass midnight.
+/// A daily period without notifications. It may span midnight.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QuietHours {
-    /// Such as `22:00`.
+    /// The start time, such as `22:00`.
     pub from: String,
-    /// Such as `07:00`.
+    /// The end time, such as `07:00`.
     pub to: String,
-    /// Such as `Europe/Berlin`.
+    /// The time zone, such as `Europe/Berlin`.
     pub time_zone: String,
 }
 
-/// For all devices of a user.
+/// The notification settings for all of a user's devices.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -127,22 +127,22 @@ pub struct NotificationSettings {
     pub quiet_hours: Option<QuietHours>,
 }
 
-/// What a device gets.
+/// The payload that a device receives.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notification {
-    /// The same on all devices of the user.
+    /// The notification's id, which is the same on all of the user's devices.
     pub id: String,
-    /// Who is notified.
+    /// The user who is notified.
     pub user: String,
     pub room: String,
-    /// The room's.
+    /// The room's title.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     pub seq: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub thread: Option<u64>,
     pub sender: String,
-    /// The first 200 characters, and `…` if there are more.
+    /// The first 200 characters of the message, followed by `…` if it is longer.
     pub text: String,
     pub reason: NotificationReason,
 }
@@ -155,23 +155,23 @@ pub enum NotificationReason {
     Message,
 }
 
-/// From an object only: serde would also read a struct from an array, and an option from null.
+/// Deserializes only from a JSON object. By default, serde also reads a struct from an array and an option from null.
 fn object<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Result<T, D::Error> {
     serde_json::from_value(Attributes::deserialize(deserializer)?.into()).map_err(D::Error::custom)
 }
 
 impl Client {
-    /// The key that browsers subscribe with. It never changes.
+    /// Returns the public key that browsers need to subscribe. It never changes.
     pub async fn push_key(&self) -> Result<PushKey, Error> {
         self.read(path(&["push", "key"])?).await
     }
 
-    /// Where the caller is notified.
+    /// Returns the devices that receive the caller's notifications.
     pub async fn devices(&self) -> Result<DeviceList, Error> {
         self.read(path(&["me", "devices"])?).await
     }
 
-    /// Has the caller's notifications sent there, until this client's session ends.
+    /// Registers a device to receive the caller's notifications until this client's session ends.
     pub async fn put_device(&self, device: &str, target: &PushTarget) -> Result<(), Error> {
         let path = path(&["me", "devices", device, "push"])?;
         self.write_body_silently(Method::PUT, path, json(target)).await
@@ -186,7 +186,7 @@ impl Client {
         self.read(path(&["me", "notifications"])?).await
     }
 
-    /// Replaces them as a whole.
+    /// Replaces all of the caller's notification settings.
     pub async fn put_notification_settings(&self, settings: &NotificationSettings) -> Result<(), Error> {
         let path = path(&["me", "notifications"])?;
         self.write_body_silently(Method::PUT, path, json(settings)).await

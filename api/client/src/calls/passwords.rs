@@ -1,4 +1,4 @@
-//! Other ways in than the own password.
+//! Password resets, and sessions that an admin opens for a user.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -12,20 +12,20 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{present, schema};
 
-/// What an admin says of a session that he opens for somebody.
+/// The settings of a session that an admin opens for a user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OpenSession {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Device")]
     pub device: Option<String>,
-    /// How long it lasts; as for everybody if it is absent.
+    /// The session's lifetime. If absent, the usual session lifetime applies.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::SessionTtl")]
     pub ttl_ms: Option<u64>,
 }
 
-/// With this the user sets a new password.
+/// A one-time token with which a user can set a new password.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PasswordToken {
     #[schemars(with = "schema::Name")]
@@ -35,7 +35,7 @@ pub struct PasswordToken {
     pub expires_at: String,
 }
 
-/// Without the token.
+/// Omits the token.
 impl std::fmt::Debug for PasswordToken {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("PasswordToken")
@@ -53,7 +53,7 @@ pub struct NewPassword {
     pub password: String,
 }
 
-/// Nothing of it.
+/// Omits the token and the password.
 impl std::fmt::Debug for NewPassword {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("NewPassword").finish_non_exhaustive()
@@ -61,20 +61,20 @@ impl std::fmt::Debug for NewPassword {
 }
 
 impl Client {
-    /// Signs a user in without a password: for admins.
+    /// Opens a session for a user without a password. Requires an admin.
     pub async fn open_session(&self, user: &str, session: &OpenSession) -> Result<Session, Error> {
         let path = path(&["users", user, "sessions"])?;
         let request = Request::change(Method::POST, path, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }
 
-    /// Lets a user set a new password, once: for admins.
+    /// Creates a one-time token with which the user can set a new password. Requires an admin.
     pub async fn allow_password(&self, user: &str) -> Result<PasswordToken, Error> {
         let request = Request::change(Method::POST, path(&["users", user, "password-reset"])?, None);
         decode(&self.execute(&request).await?, true)
     }
 
-    /// Sets the password, without signing in.
+    /// Sets a user's password with a token from `allow_password`. The caller need not be signed in.
     pub async fn set_password(&self, user: &str, new: &NewPassword) -> Result<(), Error> {
         let request = Request::change(Method::PUT, path(&["users", user, "password"])?, Some(json(new)));
         self.execute(&request).await.map(drop)

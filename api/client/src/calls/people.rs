@@ -1,4 +1,4 @@
-//! What one user decides about others, and about his own rooms.
+//! Blocking users, direct rooms, and muting rooms.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{Room, schema};
 
-/// Somebody whom the caller has blocked.
+/// A user whom the caller has blocked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Blocked {
     #[schemars(with = "schema::Name")]
@@ -24,16 +24,16 @@ pub struct BlockedList {
     pub blocked: Vec<Blocked>,
 }
 
-/// The caller's own settings of a room.
+/// The caller's personal settings for a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoomSettings {
-    /// No notifications.
+    /// Whether notifications from the room are turned off.
     pub muted: bool,
 }
 
 impl Client {
-    /// Takes no direct messages, invitations and mentions from somebody any more.
+    /// Blocks a user, so that the caller gets no direct messages, invitations or mentions from them.
     pub async fn block(&self, user: &str) -> Result<(), Error> {
         self.write_silently(Method::PUT, path(&["me", "blocked", user])?).await
     }
@@ -47,12 +47,12 @@ impl Client {
         self.read(path(&["me", "blocked"])?).await
     }
 
-    /// The direct room with somebody: made, if there is none.
+    /// Returns the caller's direct room with `user`, creating it if needed.
     pub async fn direct(&self, user: &str) -> Result<Room, Error> {
         self.write(Method::PUT, path(&["direct", user])?, None).await
     }
 
-    /// Wants no notifications from a room, or wants them again.
+    /// Turns the caller's notifications from a room off or back on.
     pub async fn mute(&self, room: &str, muted: bool) -> Result<(), Error> {
         let path = path(&["rooms", room, "settings"])?;
         self.write_body_silently(Method::PUT, path, json(&RoomSettings { muted }))

@@ -20,17 +20,17 @@ pub struct Pin {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PinList {
-    /// The oldest message first.
+    /// The pinned messages, oldest message first.
     pub pins: Vec<Pin>,
 }
 
 impl Client {
-    /// The messages that a room shows to everybody first, at most 100.
+    /// Returns a room's pinned messages, of which there are at most 100.
     pub async fn pins(&self, room: &str) -> Result<PinList, Error> {
         self.read(path(&["rooms", room, "pins"])?).await
     }
 
-    /// Pins a message. One that is pinned stays so.
+    /// Pins a message. Pinning it again has no effect.
     pub async fn pin(&self, room: &str, seq: u64) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "pin"])?;
         self.write_silently(Method::PUT, path).await

@@ -1,4 +1,4 @@
-//! Messages with all that they may have.
+//! Sending and editing messages with threads, mentions and files.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -12,10 +12,10 @@ use crate::path::path;
 use crate::wire::schema::{self, NAME_PATTERN};
 use crate::wire::{Attributes, BatchMessage, Message, NewMessage, Sent, SentBatch, present};
 
-/// Whom a message mentions.
+/// The users that a message mentions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Mentions {
-    /// Everybody in the room: `"room"`.
+    /// Everyone in the room, written as `"room"` in JSON.
     Room,
     /// At most 50 members.
     Users(Vec<String>),
@@ -24,7 +24,7 @@ pub enum Mentions {
 const ROOM: &str = "room";
 
 schema::words! {
-    /// Names of members, or `"room"` for everybody in it.
+    /// The names of the mentioned members, or `"room"` to mention everyone in the room.
     MentionsSchema {
         "anyOf": [
             { "type": "array", "maxItems": 50, "items": {
@@ -69,7 +69,7 @@ impl<'de> Deserialize<'de> for Mentions {
             fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<Mentions, E> {
                 match text {
                     ROOM => Ok(Mentions::Room),
-                    _ => Err(E::custom("mentions is a list of users, or \"room\"")),
+                    _ => Err(E::custom("mentions must be a list of users or \"room\"")),
                 }
             }
 
@@ -77,7 +77,7 @@ impl<'de> Deserialize<'de> for Mentions {
                 let mut users = Vec::new();
                 while let Some(name) = names.next_element::<String>()? {
                     if users.len() == schema::MENTIONS_MAX {
-                        return Err(A::Error::custom("a message mentions at most 50 people"));
+                        return Err(A::Error::custom("a message can mention at most 50 users"));
                     }
                     users.push(name);
                 }
@@ -89,7 +89,7 @@ impl<'de> Deserialize<'de> for Mentions {
     }
 }
 
-/// A message to send, with all that it may have. It may gain fields: begin with [`Post::new`].
+/// A message to send, with an optional thread, mentions and files. It may gain fields, so create it with [`Post::new`].
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "NewMessage")]
@@ -109,14 +109,14 @@ pub struct Post {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Attributes")]
     pub attributes: Option<Attributes>,
-    /// The message that it answers in a thread of its own.
+    /// The seq of a thread's root message, to send this message as a reply in that thread.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub thread: Option<u64>,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
-    /// Ids of files that the sender may read.
+    /// The ids of the files to attach. The sender must be allowed to read them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
     pub files: Vec<String>,
@@ -152,7 +152,7 @@ impl From<NewMessage> for Post {
     }
 }
 
-/// One of a batch. `sender` and `sent_at` are for imports, by root and admins.
+/// A message in a batch. Root and admins may set `sender` and `sent_at` to import messages.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "BatchMessage")]
@@ -178,14 +178,14 @@ pub struct BatchPost {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::GivenTime")]
     pub sent_at: Option<String>,
-    /// The message that it answers in a thread of its own.
+    /// The seq of a thread's root message, to send this message as a reply in that thread.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::MessageSeq")]
     pub thread: Option<u64>,
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
-    /// Ids of files that the sender may read.
+    /// The ids of the files to attach. The sender must be allowed to read them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(with = "Vec<schema::FileId>", length(max = 10))]
     pub files: Vec<String>,
@@ -250,7 +250,7 @@ pub struct PostBatch {
     pub messages: Vec<BatchPost>,
 }
 
-/// Another text for a message. It may gain fields: begin with [`Edit::new`].
+/// The new text and mentions of a message. It may gain fields, so create it with [`Edit::new`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "MessageEdit")]
@@ -258,7 +258,7 @@ pub struct PostBatch {
 pub struct Edit {
     #[schemars(with = "schema::Text")]
     pub text: String,
-    /// Without it, the message mentions whom it did; with an empty list nobody.
+    /// The new mentions. If absent, they stay unchanged. An empty list removes them.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Mentions")]
     pub mentions: Option<Mentions>,
@@ -272,20 +272,20 @@ impl Edit {
 }
 
 impl Client {
-    /// As [`Client::send`], with all that a message may have.
+    /// Like [`Client::send`], but also supports threads, mentions and files.
     pub async fn post(&self, room: &str, post: &Post) -> Result<Sent, Error> {
         self.write(Method::POST, path(&["rooms", room, "messages"])?, Some(json(post)))
             .await
     }
 
-    /// As [`Client::send_batch`], with all that messages may have.
+    /// Like [`Client::send_batch`], but also supports threads, mentions and files.
     pub async fn post_batch(&self, room: &str, messages: Vec<BatchPost>) -> Result<SentBatch, Error> {
         let body = json(&PostBatch { messages });
         self.write(Method::POST, path(&["rooms", room, "messages", "batch"])?, Some(body))
             .await
     }
 
-    /// As [`Client::edit`], with all that may change.
+    /// Like [`Client::edit`], but can also change the mentions.
     pub async fn edit_post(&self, room: &str, seq: u64, edit: &Edit) -> Result<Message, Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string()])?;
         self.write(Method::PATCH, path, Some(json(edit))).await

@@ -1,4 +1,4 @@
-//! Who is typing, and who is there.
+//! Typing indicators and presence.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -15,23 +15,23 @@ use crate::wire::{present, schema, word};
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
 pub enum PresenceState {
-    /// He follows his feed, or did so a minute ago.
+    /// The user is following their feed, or was within the last minute.
     #[default]
     Online,
-    /// He says so himself.
+    /// The user has set their state to away.
     Away,
     Offline,
 }
 
 word!(PresenceState { "online" => Online, "away" => Away, "offline" => Offline });
 
-/// What the caller says of himself. It may gain fields: begin with the default.
+/// The presence that the caller sets. It may gain fields, so start from the default value.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct NewPresence {
     pub state: PresenceState,
-    /// Such as `in a meeting`.
+    /// A status text, such as `in a meeting`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::DisplayName")]
     pub status: Option<String>,
@@ -59,20 +59,20 @@ pub struct Typing {
 }
 
 impl Client {
-    /// Tells the room that the caller is typing. It lasts 6 seconds: say it again every 3.
+    /// Sets whether the caller is typing in a room. It expires after 6 seconds, so repeat the call every 3 seconds.
     pub async fn typing(&self, room: &str, typing: bool) -> Result<(), Error> {
         let path = path(&["rooms", room, "typing"])?;
         let request = Request::change(Method::PUT, path, Some(json(&Typing { typing })));
         self.execute(&request).await.map(drop)
     }
 
-    /// Says whether the caller is there. It ends with his last feed.
+    /// Sets the caller's presence. It lasts until a minute after the caller's last feed closes.
     pub async fn put_presence(&self, presence: &NewPresence) -> Result<(), Error> {
         let request = Request::change(Method::PUT, path(&["presence"])?, Some(json(presence)));
         self.execute(&request).await.map(drop)
     }
 
-    /// Who of up to 100 people is there.
+    /// Returns the presence of up to 100 users.
     pub async fn presence(&self, users: &[&str]) -> Result<Vec<Presence>, Error> {
         if users.is_empty() {
             return Ok(Vec::new());

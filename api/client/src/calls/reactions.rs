@@ -21,17 +21,17 @@ schema::words! {
     }
 }
 
-/// A reaction to a message, with how many have it.
+/// A reaction to a message, and the number of users who reacted with it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reaction {
     #[schemars(with = "ReactionKey")]
     pub key: String,
     pub count: u64,
-    /// The caller's is among them.
+    /// Whether the caller is one of those users.
     pub mine: bool,
 }
 
-/// Somebody who has reacted.
+/// A user and their reactions to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Reactor {
     #[schemars(with = "schema::Name")]
@@ -41,9 +41,9 @@ pub struct Reactor {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReactionList {
-    /// All of the message.
+    /// All reactions to the message.
     pub reactions: Vec<Reaction>,
-    /// One page of those who have reacted.
+    /// One page of the users who reacted.
     pub users: Vec<Reactor>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
@@ -56,7 +56,7 @@ pub struct ReactedMessage {
     pub reactions: Vec<Reaction>,
 }
 
-/// A [`MessagePage`](crate::wire::MessagePage) whose messages have their reactions.
+/// A [`MessagePage`](crate::wire::MessagePage) that includes each message's reactions.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ReactedPage {
     pub messages: Vec<ReactedMessage>,
@@ -66,7 +66,7 @@ pub struct ReactedPage {
     pub more_after: bool,
 }
 
-/// The `reaction` event of a stream, which comes as [`EventBody::Change`](crate::EventBody::Change).
+/// The `reaction` event of a stream, which arrives as [`EventBody::Change`](crate::EventBody::Change).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reacted {
     pub room: String,
@@ -74,27 +74,27 @@ pub struct Reacted {
     pub seq: u64,
     pub key: String,
     pub user: String,
-    /// So many have it now.
+    /// The number of users who currently have this reaction.
     pub count: u64,
-    /// The user has taken it back.
+    /// Whether the user removed the reaction instead of adding it.
     #[serde(default)]
     pub removed: bool,
 }
 
 impl Client {
-    /// Reacts with an emoji or a short word. A reaction that is there stays.
+    /// Adds the caller's reaction, which is an emoji or a short word. Adding it again has no effect.
     pub async fn react(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
         self.write_silently(Method::PUT, path).await
     }
 
-    /// Takes the reaction back.
+    /// Removes the caller's reaction.
     pub async fn unreact(&self, room: &str, seq: u64, key: &str) -> Result<(), Error> {
         let path = path(&["rooms", room, "messages", &seq.to_string(), "reactions", key])?;
         self.write_silently(Method::DELETE, path).await
     }
 
-    /// As [`Client::history`], with the reactions to each message.
+    /// Like [`Client::history`], but includes the reactions to each message.
     pub async fn history_with_reactions(
         &self,
         room: &str,
@@ -106,7 +106,7 @@ impl Client {
             .await
     }
 
-    /// All reactions to a message, and one page of those who reacted; `limit` 1 to 500.
+    /// Returns all reactions to a message and one page of the users who reacted. `limit` is 1 to 500.
     pub async fn reactions(
         &self,
         room: &str,

@@ -1,4 +1,4 @@
-//! How far people have read.
+//! Read receipts and unread counts.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{present, schema};
 
-/// How far the caller has read a room, and how far his device has it.
+/// The seqs up to which the caller has received and read a room's messages.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Receipt {
@@ -25,7 +25,7 @@ pub struct Receipt {
     pub read: Option<u64>,
 }
 
-/// Receipts by room.
+/// Receipts for several rooms, by room name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Receipts {
@@ -33,7 +33,7 @@ pub struct Receipts {
     pub rooms: BTreeMap<String, Receipt>,
 }
 
-/// How far a member has read.
+/// The seqs up to which a member has received and read a room's messages.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MemberReceipt {
     #[schemars(with = "schema::Name")]
@@ -51,58 +51,58 @@ pub struct ReceiptList {
     pub next_cursor: Option<String>,
 }
 
-/// What has become of a message.
+/// The delivery and read status of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MessageStatus {
-    /// `read` or `delivered` once that is so for all other members, else `committed`.
+    /// `read` or `delivered` once that is true for all other members, and otherwise `committed`.
     pub status: String,
-    /// Members beside the sender.
+    /// The number of members other than the sender.
     pub members: u64,
-    /// How many of them have it on a device.
+    /// The number of those members who have received the message on a device.
     pub delivered: u64,
-    /// How many of them have read it.
+    /// The number of those members who have read the message.
     pub read: u64,
 }
 
-/// All that is unread, in all rooms together.
+/// The caller's unread counts, summed over all rooms.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AllUnread {
-    /// Rooms with unread messages, but for muted ones.
+    /// The number of rooms with unread messages, excluding muted rooms.
     pub rooms: u64,
-    /// Unread messages in these rooms.
+    /// The number of unread messages in those rooms.
     pub unread: u64,
-    /// Unread messages that mention the caller, in all rooms.
+    /// The number of unread messages that mention the caller, including those in muted rooms.
     pub mentions: u64,
 }
 
 impl Client {
-    /// Says how far the caller has read. It never goes back. The answer comes within a second, together with those of
-    /// others.
+    /// Records how far the caller has received and read a room. A receipt never moves backwards. The call can take up
+    /// to a second, because nodes write receipts in batches.
     pub async fn put_receipt(&self, room: &str, receipt: Receipt) -> Result<(), Error> {
         let path = path(&["rooms", room, "receipts"])?;
         let request = Request::change(Method::PUT, path, Some(json(&receipt)));
         self.execute(&request).await.map(drop)
     }
 
-    /// The same of up to 500 rooms. Those that the caller is no member of are left out.
+    /// Like `put_receipt`, for up to 500 rooms. Rooms of which the caller is not a member are ignored.
     pub async fn put_receipts(&self, receipts: &Receipts) -> Result<(), Error> {
         let request = Request::change(Method::PUT, path(&["receipts"])?, Some(json(receipts)));
         self.execute(&request).await.map(drop)
     }
 
-    /// How far the members of a room have read; `limit` 1 to 500.
+    /// Returns one page of the receipts of a room's members. `limit` is 1 to 500.
     pub async fn receipts(&self, room: &str, limit: u32, cursor: Option<&str>) -> Result<ReceiptList, Error> {
         self.read(list(path(&["rooms", room, "receipts"])?, limit, cursor))
             .await
     }
 
-    /// How many have got a message, and how many have read it.
+    /// Returns how many members have received a message and how many have read it.
     pub async fn message_status(&self, room: &str, seq: u64) -> Result<MessageStatus, Error> {
         self.read(path(&["rooms", room, "messages", &seq.to_string(), "status"])?)
             .await
     }
 
-    /// All that is unread for the caller: the number on an icon.
+    /// Returns the caller's unread counts over all rooms, for example for a badge on an app icon.
     pub async fn unread(&self) -> Result<AllUnread, Error> {
         self.read(path(&["unread"])?).await
     }

@@ -16,10 +16,10 @@ use crate::wire::{present, schema};
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PutRecord {
-    /// Any JSON of up to 64 KiB.
+    /// Any JSON value of up to 64 KiB.
     #[schemars(with = "schema::AnyValue")]
     pub value: Value,
-    /// Absent: the record stays until it is deleted.
+    /// The time after which the record is deleted. If absent, it never expires.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::RecordTtl")]
     pub ttl_ms: Option<u64>,
@@ -35,7 +35,7 @@ pub struct Record {
     pub value: Value,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// Only if it has a ttl.
+    /// The time until the record expires. Absent if it has no ttl.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_in_ms: Option<u64>,
 }
@@ -47,14 +47,14 @@ pub struct RecordList {
     pub next_cursor: Option<String>,
 }
 
-/// When a write of a record is applied. Otherwise it is refused with 412.
+/// The condition for writing a record. If it does not hold, the write is refused with status 412.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum WriteIf {
     #[default]
     Always,
-    /// The record has this revision.
+    /// Write only if the record has this revision.
     Rev(u64),
-    /// There is no such record.
+    /// Write only if the record does not exist.
     Absent,
 }
 
@@ -71,10 +71,10 @@ impl WriteIf {
     }
 }
 
-/// The path of a record, for the conditions and operations of a transaction.
+/// Returns the API path of a record, for use in the conditions and operations of a transaction.
 ///
 /// # Errors
-/// [`Error::Invalid`] for an empty name or key, and for `.` and `..`, which cannot stand in a path.
+/// [`Error::Invalid`] if the collection or key is empty, `.` or `..`, which cannot be used in a URL path.
 pub fn record_path(collection: &str, key: &str) -> Result<String, Error> {
     path(&["records", collection, key])
 }
@@ -96,14 +96,14 @@ impl Client {
         self.read(record_path(collection, key)?).await
     }
 
-    /// With `rev`, only if the record has that revision.
+    /// Deletes a record. If `rev` is given, the record must have that revision.
     pub async fn delete_record(&self, collection: &str, key: &str, rev: Option<u64>) -> Result<(), Error> {
         let request = Request::write(Method::DELETE, record_path(collection, key)?, None, self.next_key());
         let request = rev.map_or(WriteIf::Always, WriteIf::Rev).guard(request);
         self.execute(&request).await.map(drop)
     }
 
-    /// One page, by key; `limit` 1 to 500.
+    /// Returns one page of a collection's records, sorted by key. `limit` is 1 to 500.
     pub async fn records(
         &self,
         collection: &str,

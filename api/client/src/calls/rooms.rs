@@ -42,35 +42,35 @@ pub struct Room {
     pub member_count: u64,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// Who may become a member. Absent: anybody, if the room is public.
+    /// The rule for joining the room. If absent, anyone may join a public room.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub join: Option<Join>,
-    /// Absent: all messages are kept.
+    /// The limits on the room's history. If absent, all messages are kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retention: Option<Retention>,
 }
 
-/// Who may become a member of a room.
+/// The rule for who may join a room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
 pub enum Join {
     Open,
-    /// Whoever is invited, or added.
+    /// Only users who are invited or added.
     Invite,
 }
 
 word!(Join { "open" => Open, "invite" => Invite });
 
-/// What a room keeps of its messages: those that neither bound removes. A little more may be there for a while.
+/// The limits on a room's history. Messages beyond either limit are deleted after a delay.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Retention {
-    /// At least an hour.
+    /// The maximum age of messages, at least an hour.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 3_600_000))]
     pub age_ms: Option<u64>,
-    /// The newest.
+    /// The number of newest messages to keep.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1))]
     pub messages: Option<u64>,
@@ -111,12 +111,12 @@ impl Client {
         self.read(path(&["rooms", room])?).await
     }
 
-    /// One page of the acting user's rooms (root: of all), by name; `limit` 1 to 500.
+    /// Returns one page of the caller's rooms, sorted by name. Root gets all rooms. `limit` is 1 to 500.
     pub async fn rooms(&self, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
         self.read(list(path(&["rooms"])?, limit, cursor)).await
     }
 
-    /// The same of all rooms: for admins.
+    /// Like `rooms`, but lists all rooms. Requires an admin.
     pub async fn all_rooms(&self, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
         let query = [
             ("all", Some("true".to_owned())),
@@ -126,8 +126,8 @@ impl Client {
         self.read(with_query(path(&["rooms"])?, &query)).await
     }
 
-    /// Rooms that anybody may join, by name: those with these words in name or title. A page may be empty and have a
-    /// `next_cursor` all the same.
+    /// Returns one page of the rooms that anyone may join and whose name or title contains `words`, sorted by name. A
+    /// page can be empty and still have a `next_cursor`.
     pub async fn find_rooms(&self, words: &str, limit: u32, cursor: Option<&str>) -> Result<RoomList, Error> {
         let query = [
             ("public", Some("true".to_owned())),
@@ -138,7 +138,7 @@ impl Client {
         self.read(with_query(path(&["rooms"])?, &query)).await
     }
 
-    /// Applies a JSON Merge Patch (RFC 7396).
+    /// Updates a room with a JSON Merge Patch (RFC 7396).
     pub async fn update_room(&self, room: &str, patch: &serde_json::Value) -> Result<Room, Error> {
         self.write(Method::PATCH, path(&["rooms", room])?, Some(json(patch)))
             .await

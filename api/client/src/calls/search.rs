@@ -1,4 +1,4 @@
-//! Search.
+//! Full-text search of messages.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,18 +8,18 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::Message;
 
-/// What to search for. Make it with [`SearchQuery::new`], then set what narrows it.
+/// A search query. Create it with [`SearchQuery::new`], then set any filters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SearchQuery {
-    /// Words that a message must all have; those in double quotes side by side.
+    /// The words that a message must all contain. Words in double quotes must appear as a phrase.
     pub text: String,
-    /// None: all rooms that the caller is a member of.
+    /// The room to search. `None` searches all rooms of which the caller is a member.
     pub room: Option<String>,
     pub sender: Option<String>,
-    /// Sent before this time (RFC 3339).
+    /// If set, only messages sent before this time (RFC 3339) match.
     pub before: Option<String>,
-    /// Sent at this time or later.
+    /// If set, only messages sent at or after this time (RFC 3339) match.
     pub after: Option<String>,
     pub order: SearchOrder,
 }
@@ -43,7 +43,7 @@ pub enum SearchOrder {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SearchPage {
     pub results: Vec<SearchResult>,
-    /// False: results may be missing, for example while the node builds its index.
+    /// `false` if results may be missing, for example while the node is building its index.
     pub complete: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
@@ -61,13 +61,13 @@ pub struct SearchResult {
 pub struct ExcerptPart {
     /// Plain text, never markup.
     pub text: String,
-    /// It is what was searched for.
+    /// Whether this part matches the query.
     #[serde(rename = "match")]
     pub is_match: bool,
 }
 
 impl Client {
-    /// A page of the messages that match; `limit` 1 to 500.
+    /// Returns one page of matching messages. `limit` is 1 to 500.
     pub async fn search(&self, query: &SearchQuery, limit: u32, cursor: Option<&str>) -> Result<SearchPage, Error> {
         let order = match query.order {
             SearchOrder::Best => "best",

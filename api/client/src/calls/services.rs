@@ -1,4 +1,4 @@
-//! The registry of services. Heartbeats are in `heartbeat/instance.rs`, and long polls in `discovery.rs`.
+//! The service registry. Heartbeats are in `heartbeat/instance.rs`, and long polls in `discovery.rs`.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{Attributes, present, schema, word};
 
-/// What an instance says of itself. All but `critical` are healthy.
+/// The health that an instance reports. `passing` and `warning` count as healthy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
@@ -43,7 +43,7 @@ pub struct PutInstance {
     pub address: String,
     #[schemars(with = "schema::HeartbeatTtl")]
     pub ttl_ms: u64,
-    /// Absent: `passing`.
+    /// The instance's health. Defaults to `passing`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "InstanceHealth")]
     pub health: Option<InstanceHealth>,
@@ -70,7 +70,7 @@ pub struct Instance {
 pub struct Service {
     #[schemars(with = "schema::Name")]
     pub service: String,
-    /// A request with it waits for the next change of the service.
+    /// The position to pass to a later request to wait for the next change to the service.
     #[schemars(with = "schema::Position")]
     pub position: String,
     pub instances: Vec<Instance>,
@@ -91,19 +91,19 @@ pub struct ServiceList {
     pub next_cursor: Option<String>,
 }
 
-/// Which instances to read. The default is all of them, without waiting.
+/// Selects the instances to read. The default is all instances, without waiting.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ServiceQuery {
-    /// Only the healthy ones.
+    /// Whether to return only healthy instances.
     pub healthy: bool,
-    /// Of an earlier answer.
+    /// The position from an earlier response.
     pub position: Option<String>,
     /// How long the node waits for a change after `position`, up to a minute.
     pub wait: Duration,
 }
 
 impl Client {
-    /// Registers the instance, or has its ttl begin anew.
+    /// Registers an instance, or updates it and restarts its ttl.
     pub async fn put_instance(&self, service: &str, instance: &str, said: &PutInstance) -> Result<Instance, Error> {
         let request = self.repeatable(Method::PUT, path(&["services", service, instance])?, Some(json(said)));
         decode(&self.execute(&request).await?, true)
@@ -114,7 +114,7 @@ impl Client {
         self.write_silently(Method::DELETE, path).await
     }
 
-    /// The instances of a service. An unknown service has none.
+    /// Returns the instances of a service. The list is empty for an unknown service.
     pub async fn service(&self, service: &str, query: &ServiceQuery) -> Result<Service, Error> {
         let parameters = [
             ("healthy", query.healthy.then(|| "true".to_owned())),
@@ -125,7 +125,7 @@ impl Client {
         decode(&self.execute(&request).await?, false)
     }
 
-    /// One page, by name; `limit` 1 to 500.
+    /// Returns one page of services, sorted by name. `limit` is 1 to 500.
     pub async fn services(&self, limit: u32, cursor: Option<&str>) -> Result<ServiceList, Error> {
         self.read(list(path(&["services"])?, limit, cursor)).await
     }

@@ -11,7 +11,7 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{present, schema};
 
-/// Whoever signs in.
+/// A request to sign in with a password.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewSession {
@@ -19,13 +19,13 @@ pub struct NewSession {
     pub user: String,
     #[schemars(with = "schema::Password")]
     pub password: String,
-    /// What the session is for, in words.
+    /// A label for the session, such as the name of the device.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Device")]
     pub device: Option<String>,
 }
 
-/// Without the password.
+/// Omits the password.
 impl std::fmt::Debug for NewSession {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("NewSession")
@@ -35,18 +35,18 @@ impl std::fmt::Debug for NewSession {
     }
 }
 
-/// Whoever has signed in. The token is not told again.
+/// A new session. Its token is not shown again.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Session {
     pub token: String,
-    /// Its number, to end it from another session. Absent in the answer of an older node.
+    /// The session's id, with which another session can end it. Older nodes do not send it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<u64>,
     pub expires_at: String,
     pub user: String,
 }
 
-/// Without the token.
+/// Omits the token.
 impl std::fmt::Debug for Session {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Session")
@@ -67,7 +67,7 @@ pub struct SessionInfo {
     #[schemars(with = "schema::Time")]
     pub created_at: String,
     pub expires_in_ms: u64,
-    /// The request was made with it.
+    /// Whether this is the session that made the request.
     pub current: bool,
 }
 
@@ -77,27 +77,28 @@ pub struct SessionList {
 }
 
 impl Client {
-    /// Signs in. Go on with [`Client::with_token`]. A token that this client has already must be a good one.
+    /// Signs in with a password. Pass the returned token to [`Client::with_token`]. If this client already has a token,
+    /// that token must be valid.
     pub async fn sign_in(&self, session: &NewSession) -> Result<Session, Error> {
-        // Repeated, it makes another session, and the one whose token nobody has ends by itself.
+        // A retry may create a second session. Nobody has the first one's token, and it simply expires.
         let request = Request::change(Method::POST, path(&["sessions"])?, Some(json(session)));
         decode(&self.execute(&request).await?, true)
     }
 
-    /// The caller's sessions, or for root those of a user.
+    /// Returns the caller's sessions. Root can pass `user` to list another user's.
     pub async fn sessions(&self, user: Option<&str>) -> Result<SessionList, Error> {
         let query = [("user", user.map(str::to_owned))];
         self.read(with_query(path(&["sessions"])?, &query)).await
     }
 
-    /// Ends one of them.
+    /// Ends one of the caller's sessions. Root can pass `user` to end another user's.
     pub async fn end_session(&self, user: Option<&str>, session: u64) -> Result<(), Error> {
         let query = [("user", user.map(str::to_owned))];
         let path = with_query(path(&["sessions", &session.to_string()])?, &query);
         self.write_silently(Method::DELETE, path).await
     }
 
-    /// Ends the session of this client's token.
+    /// Ends the session that this client's token belongs to.
     pub async fn sign_out(&self) -> Result<(), Error> {
         let request = Request::sign_out(path(&["sessions", "current"])?);
         self.execute(&request).await.map(drop)

@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::path::path;
 use crate::wire::{Attributes, present, schema, word};
 
-/// If all conditions hold, `then` runs, otherwise `else`.
+/// A transaction. If all conditions hold, the operations in `then` run; otherwise those in `else`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Txn {
@@ -37,7 +37,7 @@ pub struct Txn {
     pub otherwise: Vec<TxnOperation>,
 }
 
-/// About a record, user, room, message or lock. It has either `rev` or `absent: true`.
+/// A condition on a record, user, room, message or lock. Set either `rev` or `absent: true`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TxnCondition {
@@ -92,7 +92,7 @@ impl TxnMethod {
     }
 }
 
-/// A write, as it would be sent alone.
+/// One write in a transaction, with the same method, path and body as a separate request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TxnOperation {
@@ -116,16 +116,16 @@ impl TxnOperation {
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TxnOutcome {
-    /// All conditions held, so `then` ran.
+    /// Whether all conditions held, so that `then` ran instead of `else`.
     pub succeeded: bool,
-    /// One for each operation that ran.
+    /// The result of each operation that ran.
     pub results: Vec<TxnResult>,
-    /// Of the last change.
+    /// The revision of the last change.
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }
 
-/// What the operation would have been answered alone.
+/// The response that the operation would have received as a separate request.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TxnResult {
     pub status: u16,
@@ -134,7 +134,7 @@ pub struct TxnResult {
     pub body: Option<Value>,
 }
 
-/// A list of objects only: serde would also read a struct from an array.
+/// Deserializes a list whose items must be JSON objects. By default, serde also reads a struct from an array.
 fn objects<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> Result<Vec<T>, D::Error> {
     Vec::<Attributes>::deserialize(deserializer)?
         .into_iter()
@@ -143,8 +143,8 @@ fn objects<'de, D: Deserializer<'de>, T: DeserializeOwned>(deserializer: D) -> R
 }
 
 impl Client {
-    /// Applies all operations of one branch, or none. A condition that fails is no error: see
-    /// [`TxnOutcome::succeeded`]. An operation that is refused is, and its `detail` names the operation.
+    /// Runs a transaction, which applies all operations of one branch or none. A failed condition is not an error; see
+    /// [`TxnOutcome::succeeded`]. A refused operation is an error, whose `detail` names the operation.
     pub async fn txn(&self, txn: &Txn) -> Result<TxnOutcome, Error> {
         self.write(Method::POST, path(&["txn"])?, Some(json(txn))).await
     }

@@ -1,4 +1,4 @@
-//! What users keep for themselves.
+//! Private key-value data of each user.
 
 use reqwest::Method;
 use schemars::JsonSchema;
@@ -14,7 +14,7 @@ use crate::wire::schema;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewData {
-    /// Any JSON but null.
+    /// Any JSON value except null.
     pub value: Value,
 }
 
@@ -42,7 +42,7 @@ pub struct DataList {
 }
 
 impl Client {
-    /// What the caller keeps, without the values.
+    /// Returns the keys of the caller's private data, without the values.
     pub async fn data_keys(&self) -> Result<DataList, Error> {
         self.read(path(&["me", "data"])?).await
     }
@@ -51,7 +51,7 @@ impl Client {
         self.read(path(&["me", "data", key])?).await
     }
 
-    /// Keeps a value for the caller, which nobody else reads.
+    /// Stores a value that only the caller can read.
     pub async fn put_data(&self, key: &str, value: Value) -> Result<(), Error> {
         let (path, body) = (path(&["me", "data", key])?, json(&NewData { value }));
         self.write_body_silently(Method::PUT, path, body).await

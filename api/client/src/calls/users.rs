@@ -10,16 +10,16 @@ use crate::error::Error;
 use crate::path::{path, with_query};
 use crate::wire::{Attributes, present, schema, word};
 
-/// What somebody may do in the whole store.
+/// A user's role in the whole store, as opposed to a role in a room.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase", try_from = "String")]
 #[schemars(!try_from)]
 pub enum UserRole {
     #[default]
     User,
-    /// A program, such as a bot. It may do what any user may, and use the bus.
+    /// A program, such as a bot. It has a user's rights, and may also use the bus (the change feed, hooks and so on).
     Service,
-    /// Whatever root may do.
+    /// An administrator, with the same rights as root.
     Admin,
 }
 
@@ -44,7 +44,7 @@ pub struct User {
     pub rev: u64,
     #[serde(default)]
     pub role: UserRole,
-    /// The address of a picture, or a file's id.
+    /// The URL of a picture, or the id of an uploaded file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<schema::Avatar>")]
     pub avatar: Option<String>,
@@ -76,14 +76,14 @@ pub struct UserList {
     pub next_cursor: Option<String>,
 }
 
-/// Who asks.
+/// The identity of the caller.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Me {
-    /// `root` for the administrator, whose role is `admin`.
+    /// The user's name, or `root` for the built-in administrator, whose role is `admin`.
     pub user: String,
-    /// 0 for the administrator.
+    /// The user's id, or 0 for root.
     pub id: u64,
-    /// The number of the session that the request is made with.
+    /// The id of the session that made the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub session: Option<u64>,
     pub role: UserRole,
@@ -94,7 +94,7 @@ impl Client {
         self.write(Method::POST, path(&["users"])?, Some(json(user))).await
     }
 
-    /// Whom this client's token, or its user, stands for.
+    /// Returns the user that this client acts as.
     pub async fn me(&self) -> Result<Me, Error> {
         self.read(path(&["me"])?).await
     }
@@ -103,12 +103,12 @@ impl Client {
         self.read(path(&["users", user])?).await
     }
 
-    /// One page, by name; `limit` 1 to 500.
+    /// Returns one page of users, sorted by name. `limit` is 1 to 500.
     pub async fn users(&self, limit: u32, cursor: Option<&str>) -> Result<UserList, Error> {
         self.read(list(path(&["users"])?, limit, cursor)).await
     }
 
-    /// Those of these users that there are; at most 100 names and ids.
+    /// Looks up users by name or id, at most 100 in total. Users that do not exist are left out.
     pub async fn find_users(&self, names: &[&str], ids: &[u64]) -> Result<Vec<User>, Error> {
         if names.is_empty() && ids.is_empty() {
             return Ok(Vec::new());
@@ -120,7 +120,7 @@ impl Client {
         Ok(list.users)
     }
 
-    /// Applies a JSON Merge Patch (RFC 7396).
+    /// Updates a user with a JSON Merge Patch (RFC 7396).
     pub async fn update_user(&self, user: &str, patch: &serde_json::Value) -> Result<User, Error> {
         self.write(Method::PATCH, path(&["users", user])?, Some(json(patch)))
             .await

@@ -1,4 +1,4 @@
-//! A member against a node whose answers are written by hand.
+//! Tests of `Consumer` against a fake node.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,7 +13,7 @@ use crate::wire::Nack;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The id's letter is the room.
+/// Builds a delivery whose room is the first letter of its id.
 fn delivery(id: &str, attempt: u32) -> Value {
     value!({"id": id, "attempt": attempt, "position": "1.1.1", "event": "message", "room": id[..1], "data": {}})
 }
@@ -28,12 +28,12 @@ fn batch(ids: &[&str]) -> Reply {
     json(200, value!({ "deliveries": deliveries }))
 }
 
-/// `next` answers the nth request for deliveries.
+/// Starts a fake node on which `next(n)` answers the nth request for deliveries.
 async fn node(next: impl Fn(usize) -> Reply + Send + Sync + 'static) -> FakeNode {
     node_with(next, |_| Reply::Whole(204, Vec::new(), String::new())).await
 }
 
-/// `told` answers the nth `ack` or `nack`.
+/// Like `node`, but `told(n)` answers the nth `ack` or `nack`.
 async fn node_with(
     next: impl Fn(usize) -> Reply + Send + Sync + 'static,
     told: impl Fn(usize) -> Reply + Send + Sync + 'static,
@@ -121,7 +121,7 @@ async fn an_error_gives_the_rest_of_the_room_back_and_a_stop_finishes_what_is_he
 async fn a_poll_keeps_its_key_through_an_outage_and_a_refusal_ends_the_member() {
     let node = node(|poll| match poll {
         0 => Reply::Close,
-        // This refusal says nothing about the first attempt, so the call ends as unknown.
+        // This refusal says nothing about the first attempt, so the call's outcome is unknown.
         1 => json(400, problem(400, "bad_request", "not_applied")),
         2 => json(
             200,

@@ -1,4 +1,5 @@
-//! What a member of a group holds, what it may handle next, and what it owes the store. No IO; time is an argument.
+//! A consumer's bookkeeping: the deliveries that it holds, which to handle next, and the acks and nacks to send. It
+//! does no IO and takes the time as an argument.
 
 use std::collections::{HashSet, VecDeque};
 use std::time::{Duration, Instant};
@@ -6,21 +7,21 @@ use std::time::{Duration, Instant};
 use crate::calls::millis;
 use crate::wire::{Delivery, Nack};
 
-/// The contract's upper bound of a `reason`.
+/// The API's limit on the size of a `reason`.
 const REASON_BYTES_MAX: usize = 1024;
 
-/// Changes outside rooms count as one more room.
+/// A room's name, or `None` for changes outside rooms, which are ordered as if they were one room.
 type Room = Option<String>;
 
 #[derive(Debug)]
 pub(super) struct Work {
     delay: Duration,
     delay_max: Duration,
-    /// In the order in which they came.
+    /// The deliveries that have not been started, in order of arrival.
     waiting: VecDeque<Waiting>,
     /// The rooms that have a handler running.
     busy: HashSet<Room>,
-    /// Answers so far.
+    /// The number of batches received so far.
     batches: u64,
     acks: Vec<String>,
     nacks: Vec<Nack>,
@@ -31,11 +32,11 @@ pub(super) struct Work {
 struct Waiting {
     delivery: Delivery,
     batch: u64,
-    /// After it, another member may have the room.
+    /// The time after which the store may give this room's changes to another member.
     until: Instant,
 }
 
-/// Stands for a delivery while it is handled.
+/// A handle for a delivery whose handler is running.
 #[derive(Debug)]
 pub(super) struct Ticket {
     id: String,
@@ -65,7 +66,7 @@ impl Work {
         }
     }
 
-    /// Deliveries that are not handled yet, or whose receipts are not on their way.
+    /// Returns the number of deliveries that are waiting, running, or have an unsent ack or nack.
     pub(super) fn held(&self) -> usize {
         self.waiting.len() + self.busy.len() + self.acks.len() + self.nacks.len()
     }
@@ -74,7 +75,7 @@ impl Work {
         if self.abandoned {
             return;
         }
-        // The store repeats a change only when the earlier deliveries of its room are over.
+        // The store redelivers a change only after its room's earlier deliveries have ended, so drop those.
         let repeated = deliveries
             .iter()
             .filter(|new| new.attempt > 1 && !is_of_deleted_room(new));
@@ -89,14 +90,15 @@ impl Work {
         self.waiting.extend(new);
     }
 
-    /// Forgets the deliveries whose time is over, and counts them. Handling them could overtake another member.
+    /// Drops the expired deliveries and returns their number. Another member may have them by now, so handling them
+    /// could break the order.
     pub(super) fn drop_overdue(&mut self, now: Instant) -> usize {
         let before = self.waiting.len();
         self.waiting.retain(|waiting| now < waiting.until);
         before - self.waiting.len()
     }
 
-    /// The oldest delivery of a room that has no handler running.
+    /// Takes the oldest delivery whose room has no handler running, and marks that room as busy.
     pub(super) fn begin(&mut self) -> Option<(Ticket, Delivery)> {
         let is_free = |waiting: &Waiting| !self.busy.contains(&waiting.delivery.change.room);
         let at = self.waiting.iter().position(is_free)?;
@@ -121,7 +123,8 @@ impl Work {
             self.acks.push(ticket.id);
             return;
         };
-        // The later ones of the room go back with it. A later batch begins with this change again, so it stays.
+        // A nack also returns the room's later deliveries, so drop those of this batch. Keep later batches, which start
+        // again from this change.
         self.waiting.retain(|Waiting { delivery, batch, .. }| {
             (*batch, &delivery.change.room, is_of_deleted_room(delivery))
                 != (ticket.batch, &ticket.room, ticket.of_deleted_room)
@@ -134,7 +137,7 @@ impl Work {
         });
     }
 
-    /// What to tell the store next, with at most `acks_max` acknowledgements.
+    /// Takes the acks and nacks to send next, with at most `acks_max` acks.
     pub(super) fn take_receipts(&mut self, acks_max: usize) -> Option<Receipts> {
         let acks: Vec<String> = self.acks.drain(..self.acks.len().min(acks_max)).collect();
         let nacks = match self.acks.is_empty() {
@@ -144,13 +147,13 @@ impl Work {
         (!acks.is_empty() || !nacks.is_empty()).then_some(Receipts { acks, nacks })
     }
 
-    /// Receipts that the store may not have got go first next time.
+    /// Puts receipts that the store may not have received back at the front of the queue.
     pub(super) fn put_back(&mut self, Receipts { acks, nacks }: Receipts) {
         self.acks.splice(..0, acks);
         self.nacks.splice(..0, nacks);
     }
 
-    /// Nothing more is handled or told. The store delivers it all again, in order.
+    /// Drops all deliveries and receipts and accepts no more. The store will redeliver the changes in order.
     pub(super) fn abandon(&mut self) {
         self.abandoned = true;
         self.waiting.clear();
@@ -159,12 +162,13 @@ impl Work {
     }
 }
 
-/// It names no room, but the store keeps it apart from the changes outside rooms.
+/// Returns whether the change is from a deleted room. It has no room name, but the store orders it separately from the
+/// changes outside rooms.
 fn is_of_deleted_room(delivery: &Delivery) -> bool {
     delivery.change.gone && delivery.change.room.is_none()
 }
 
-/// An error's words as the store takes them: whatever a handler says must not get the `nack` refused.
+/// Turns a handler's error message into a valid `reason`, so that its content cannot get the `nack` refused.
 fn reason(error: &str) -> Option<String> {
     let line = error.replace(char::is_control, " ");
     let line = line.trim();

@@ -1,4 +1,4 @@
-//! A candidate of an election that renews itself.
+//! An election candidate that renews itself automatically.
 
 use std::time::{Duration, Instant};
 
@@ -11,10 +11,11 @@ use crate::error::Error;
 use crate::watch::Watch;
 use crate::wire::{Election, PutCandidate};
 
-/// After the election's stream has failed. The heartbeats tell the same meanwhile, only later.
+/// The delay before reopening the election's stream after a failure. Meanwhile, heartbeats detect changes more slowly.
 const WATCH_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
-/// Stands in an election until it resigns or is dropped. If it expires during an outage, it enters again, as the last.
+/// A candidate that stays in an election until it resigns or is dropped. If it expires during an outage, it enters
+/// again at the end of the queue.
 ///
 /// ```no_run
 /// # use quorate_client::{Candidacy, Client, Error, wire::PutCandidate};
@@ -42,9 +43,9 @@ pub struct Candidacy {
 
 #[derive(Debug, Default)]
 struct Standing {
-    /// While it leads.
+    /// The candidate's term as leader. `None` if it is not the leader.
     term: Option<Term>,
-    /// Why the heartbeats have ended.
+    /// The refusal that stopped the heartbeats.
     refused: Option<Error>,
 }
 
@@ -61,7 +62,7 @@ impl Standing {
 }
 
 impl Candidacy {
-    /// Enters the election. No other process may use the same `id`: both would lead at once.
+    /// Enters the election. No other process may use the same `id`, or both would be leader at the same time.
     pub async fn enter(client: &Client, election: &str, id: &str, terms: PutCandidate) -> Result<Self, Error> {
         let pace = Pace::of(terms.ttl_ms);
         let asked = Instant::now();
@@ -88,15 +89,15 @@ impl Candidacy {
         })
     }
 
-    /// The fencing token, if the candidate certainly leads now.
+    /// Returns the fencing token if the candidate is certain to be the leader, or else `None`.
     pub fn token(&self) -> Option<u64> {
         self.beating.state.borrow().present_term().map(|term| term.token)
     }
 
-    /// Waits until the candidate leads, through any outage, and gives its token.
+    /// Waits until the candidate is the leader, retrying through any outage, and returns its fencing token.
     ///
     /// # Errors
-    /// A heartbeat was refused, for example because the session has ended. The candidacy is over then.
+    /// Fails if a heartbeat was refused, for example because the session has ended. That ends the candidacy.
     pub async fn elected(&self) -> Result<u64, Error> {
         let mut state = self.beating.state.clone();
         loop {
@@ -115,8 +116,8 @@ impl Candidacy {
         }
     }
 
-    /// Ends when the work under this token must stop: another leads, or no heartbeat succeeded and a tenth of the ttl
-    /// (at most a second) is left.
+    /// Waits until work under this token must stop. That is when another candidate becomes leader, or when heartbeats
+    /// keep failing and only a tenth of the ttl (about a second at most) is left.
     pub async fn deposed(&self, token: u64) {
         let mut state = self.beating.state.clone();
         loop {
@@ -130,7 +131,7 @@ impl Candidacy {
         }
     }
 
-    /// Leaves the election, so that the next candidate leads at once. Stop the leader's work first.
+    /// Leaves the election, so that the next candidate takes over immediately. Stop any work as leader first.
     pub async fn resign(self) -> Result<(), Error> {
         self.beating.finish().await;
         gone_is_done(self.client.delete_candidate(&self.election, &self.id).await)
@@ -160,7 +161,7 @@ impl Heartbeats {
                 biased;
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(due.into()) => {}
-                // An event can end a term. It may be old, so only the answer to a heartbeat begins one.
+                // An event may be stale, so it can only end a term. Only a heartbeat's response starts one.
                 () = self.news(&mut watch, token, seen_rev) => standing.send_modify(|standing| standing.term = None),
             }
             let asked = Instant::now();
@@ -183,7 +184,7 @@ impl Heartbeats {
         }
     }
 
-    /// Ends when the stream says that the candidate has gained or lost the lead.
+    /// Waits until the stream reports that the candidate has gained or lost leadership.
     async fn news(&self, watch: &mut Watch<Election>, token: Option<u64>, seen_rev: u64) {
         loop {
             match watch.next().await {

@@ -1,4 +1,4 @@
-//! An instance of a service that renews itself.
+//! A service instance that renews its registration automatically.
 
 use std::time::Instant;
 
@@ -10,14 +10,15 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::wire::{InstanceHealth, PutInstance};
 
-/// Keeps an instance registered until it deregisters or is dropped. If it expires during an outage, it registers again.
+/// A guard that keeps a service instance registered until it is deregistered or dropped. If the registration expires
+/// during an outage, the guard registers it again.
 #[derive(Debug)]
 pub struct Registration {
     client: Client,
     service: String,
     instance: String,
     said: watch::Sender<PutInstance>,
-    /// Why the last heartbeat failed, if it did.
+    /// The heartbeat task. Its state is the error of the last heartbeat, if that failed.
     beating: Beating<Option<Error>>,
 }
 
@@ -43,18 +44,18 @@ impl Registration {
         })
     }
 
-    /// Another health is sent at once, and with every later heartbeat.
+    /// Sets the instance's health. A change is sent immediately, and with every later heartbeat.
     pub fn set_health(&self, health: InstanceHealth) {
         self.said
             .send_if_modified(|said| said.health.replace(health).unwrap_or_default() != health);
     }
 
-    /// Why the last heartbeat failed; none if it succeeded.
+    /// Returns the error of the last heartbeat, or `None` if it succeeded.
     pub fn failure(&self) -> Option<Error> {
         self.beating.state.borrow().clone()
     }
 
-    /// Ends when a heartbeat is refused, for example because the session has ended. No more are sent then.
+    /// Waits until a heartbeat is refused, for example because the session has ended. No more are sent after that.
     pub async fn refused(&self) -> Error {
         let mut state = self.beating.state.clone();
         let failure = state.wait_for(|failure| failure.as_ref().is_some_and(is_final)).await;
@@ -64,7 +65,7 @@ impl Registration {
             .unwrap_or_else(|| unavailable("the heartbeats have ended".into()))
     }
 
-    /// Removes the instance at once.
+    /// Stops the heartbeats and removes the instance immediately.
     pub async fn deregister(self) -> Result<(), Error> {
         self.beating.finish().await;
         gone_is_done(self.client.delete_instance(&self.service, &self.instance).await)

@@ -1,4 +1,4 @@
-//! A lock, exclusive or shared, that renews itself.
+//! An exclusive or shared lock that renews itself automatically.
 
 use std::time::Instant;
 
@@ -11,8 +11,9 @@ use crate::error::Error;
 use crate::lock::LockGuard;
 use crate::wire::AcquireLock;
 
-/// Holds a lock until it is released, dropped or lost. Work under it in a `select!` with [`RenewingLock::lost`], and
-/// guard writes with [`Client::under_lock`]. Dropped, the lock ends by its ttl.
+/// A guard that renews a lock in the background until it is released, dropped or lost. Run your work in a `select!`
+/// with [`RenewingLock::lost`], and guard writes with [`Client::under_lock`]. Dropping the guard does not release the
+/// lock, which then expires after its ttl.
 #[derive(Debug)]
 pub struct RenewingLock {
     client: Client,
@@ -24,12 +25,12 @@ pub struct RenewingLock {
 #[derive(Debug)]
 struct Hold {
     safe_until: Instant,
-    /// Why the renewals have ended.
+    /// The error that stopped the renewals.
     lost: Option<Error>,
 }
 
 impl RenewingLock {
-    /// See [`Client::acquire_lock`].
+    /// Acquires a lock with [`Client::acquire_lock`] and starts renewing it.
     pub async fn acquire(client: &Client, lock: &str, wanted: &AcquireLock) -> Result<Self, Error> {
         let guard = LockGuard::acquire(client, lock, wanted).await?;
         let pace = Pace::of(wanted.ttl_ms);
@@ -45,7 +46,7 @@ impl RenewingLock {
             token: guard.token(),
             pace,
         };
-        // The wait for the lock may have used a part of the ttl.
+        // Waiting for the lock may have used up part of the ttl.
         let due = now + left.saturating_sub(pace.ttl * 2 / 3);
         Ok(Self {
             client: client.beside(),
@@ -59,19 +60,20 @@ impl RenewingLock {
         &self.lock
     }
 
-    /// The fencing token.
+    /// Returns the fencing token.
     pub fn token(&self) -> u64 {
         self.token
     }
 
-    /// False if the lock is lost, or could be another's at any moment.
+    /// Returns `false` if the lock is lost or could expire at any moment.
     pub fn is_held(&self) -> bool {
         let hold = self.beating.state.borrow();
         hold.lost.is_none() && Instant::now() < hold.safe_until
     }
 
-    /// Ends when the work must stop, with the reason: a renewal was refused, or none succeeded and a tenth of the ttl
-    /// (at most a second) is left. A lock that is broken is noticed at the next renewal.
+    /// Waits until work under the lock must stop, and returns the reason. That is when a renewal is refused, or when
+    /// renewals keep failing and only a tenth of the ttl (about a second at most) is left. A forced release is noticed
+    /// at the next renewal.
     pub async fn lost(&self) -> Error {
         let mut state = self.beating.state.clone();
         let hold = state.wait_for(|hold| hold.lost.is_some()).await;
@@ -80,9 +82,9 @@ impl RenewingLock {
             .unwrap_or_else(|| unavailable("the renewals have ended".into()))
     }
 
-    /// Gives the lock back. Refused as `lock_lost` if it was lost.
+    /// Releases the lock. The call is refused with `lock_lost` if the lock was already lost.
     pub async fn release(self) -> Result<(), Error> {
-        // A renewal that is late cannot take the lock again, so nobody waits for it.
+        // A late renewal cannot reacquire the lock, so there is no need to wait for one in flight.
         drop(self.beating);
         self.client.release_lock(&self.lock, self.token).await
     }

@@ -1,4 +1,4 @@
-//! The guards against nodes whose answers are written by hand.
+//! Tests of the heartbeat guards against fake nodes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,7 +10,7 @@ use crate::testing::{FakeNode, Reply, json, problem};
 use crate::wire::{AcquireLock, InstanceHealth, LockMode, PutCandidate, PutInstance};
 use crate::{Breaker, Options};
 
-/// No heartbeat is due while a test runs.
+/// A ttl so long that no heartbeat is due during a test.
 const HOUR_MS: u64 = 3_600_000;
 
 fn client(node: &FakeNode) -> Client {

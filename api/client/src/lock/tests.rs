@@ -1,4 +1,4 @@
-//! Waiting, and coming back, against nodes whose answers are written by hand.
+//! Tests of waiting for locks and retrying lock calls, against fake nodes.
 
 use std::time::{Duration, Instant};
 
@@ -140,7 +140,7 @@ async fn a_wait_that_ends_before_its_time_is_begun_anew() {
     let left = wait_of(&received[1]).unwrap();
     assert!((50_000..60_000).contains(&left), "{left} ms");
 
-    // Without a wait, and under the caller's own key, a refusal is one.
+    // Without a wait, or with the caller's own key, a refusal is final.
     let node = FakeNode::start(|_, _| refused(409, "lock_held")).await;
     let client = client(&[&node.url]);
     let error = client.acquire_lock("l", &wanted(0)).await.unwrap_err();
@@ -245,7 +245,7 @@ async fn renewals_and_releases_take_only_the_callers_key() {
     let received = node.received();
     assert_eq!([key(&received[2]), key(&received[3])], ["k1", "k2"]);
 
-    // The guard's caller has chosen it for the acquisition.
+    // A guard uses the caller's key only for the acquisition.
     let guard = LockGuard::acquire(&client.with_key("k3").unwrap(), "l", &wanted(0)).await;
     guard.unwrap().release().await.unwrap();
     let received = node.received();
@@ -265,7 +265,7 @@ async fn a_renewal_or_release_whose_answer_was_lost_is_repeated() {
     }
     let node = FakeNode::start(|_, n| if n == 0 { Reply::Close } else { held(7, 5000) }).await;
     client(&[&node.url]).renew_lock("l", 7, None).await.unwrap();
-    // It is held by nobody with that token, whatever became of the first attempt.
+    // These refusals show that the token does not hold the lock, whatever happened to the first attempt.
     for (status, code) in [(412, "lock_lost"), (404, "not_found")] {
         let node = FakeNode::start(move |_, n| match n {
             0 => Reply::Close,

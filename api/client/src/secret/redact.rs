@@ -4,17 +4,17 @@ use std::borrow::Cow;
 use std::ops::Range;
 use std::path::Path;
 
-/// No key or token is shorter.
+/// The minimum length of a key or token.
 const SECRET_CHARS_MIN: usize = 32;
-/// Sessions, password resets, incoming hooks, and the keys of outgoing hooks.
+/// The prefixes of session tokens, password reset tokens, incoming hook tokens and outgoing hook secrets.
 const PREFIXES: [&str; 4] = ["qst_", "qpt_", "qih_", "whsec_"];
-/// With fewer characters after a prefix, a word is a name.
+/// The minimum length of a token after its prefix. A shorter word is assumed to be a name.
 const AFTER_PREFIX_MIN: usize = 24;
 const EXTENSIONS: [&str; 7] = [".key", ".pem", ".crt", ".cer", ".txt", ".toml", ".json"];
 const QUOTES: [char; 3] = ['"', '\'', '`'];
 const REDACTED: &str = "[redacted]";
 
-/// Whether a value that was refused could be a key or a token, rather than a misspelt path, address or option.
+/// Returns whether a rejected value could be a key or a token, rather than a misspelt path, address or option.
 pub fn could_be_secret(value: &str) -> bool {
     if value.contains("-----BEGIN") {
         return true;
@@ -37,7 +37,7 @@ pub fn could_be_secret(value: &str) -> bool {
         && !is_path()
 }
 
-/// The text without what is certainly secret: credentials in URLs, Quorate's tokens, and private keys.
+/// Replaces definite secrets with `[redacted]`: credentials in URLs, Quorate's tokens, and private keys.
 pub fn redact(text: &str) -> Cow<'_, str> {
     let credentials = text
         .match_indices("://")
@@ -49,7 +49,8 @@ pub fn redact(text: &str) -> Cow<'_, str> {
     replaced(text, credentials.chain(tokens).chain(keys).collect())
 }
 
-/// The same, and without each word in quotes that [`could_be_secret`]. For errors about settings and arguments.
+/// Like `redact`, but also replaces each quoted word that [`could_be_secret`]. Use it for errors about settings and
+/// arguments.
 pub fn redact_quoted(text: &str) -> String {
     let text = redact(text);
     let quoted = text.match_indices(QUOTES).filter_map(|(at, quote)| {
@@ -59,12 +60,12 @@ pub fn redact_quoted(text: &str) -> String {
     replaced(&text, quoted.collect()).into_owned()
 }
 
-/// `start` is where the authority of a URL begins.
+/// Returns the range of the credentials in the URL whose authority begins at `start`.
 fn credentials(text: &str, start: usize) -> Option<Range<usize>> {
     let url = text[start..].split("://").next()?.split([' ', '\n', '"']).next()?;
     let authority = url.split('/').next()?;
     let end = authority.rfind('@').or_else(|| {
-        // A password with a slash that was not escaped.
+        // Handle a password that contains an unescaped slash.
         let (_, port) = authority.rsplit_once(':')?;
         port.contains(|c: char| c.is_ascii_alphabetic())
             .then(|| url.rfind('@'))?
@@ -78,12 +79,13 @@ fn token(text: &str, start: usize) -> Option<Range<usize>> {
     (length >= AFTER_PREFIX_MIN).then_some(start..start + length)
 }
 
-/// `label` and `start` enclose the end of a key's first or last line.
+/// Returns the range of a private key's body, if `PRIVATE KEY-----` at `label..start` ends a BEGIN line.
 fn key(text: &str, label: usize, start: usize) -> Option<Range<usize>> {
     let begins = text[..label].rsplit("-----").next()?.starts_with("BEGIN");
     let rest = &text[start..];
     let body = rest.split("-----").next()?.split(QUOTES).next()?;
-    // Advice names the first line in brackets. The backslash of an escaped quote stays, so that JSON stays valid.
+    // Skip a BEGIN line that an error message mentions in parentheses. Keep the backslash of an escaped quote, so that
+    // JSON stays valid.
     (begins && !rest.starts_with(')')).then_some(start..start + body.trim_end_matches('\\').len())
 }
 

@@ -1,4 +1,4 @@
-//! One connection of a socket: opened within bounded time, then frames in both directions.
+//! One WebSocket connection: opening it with a time-out, and exchanging frames.
 
 use std::task::Poll;
 use std::time::Duration;
@@ -16,27 +16,28 @@ use crate::wire::socket::{Hello, SUBPROTOCOL};
 
 pub(super) struct Connection {
     stream: WebSocketStream<Line>,
-    /// Something was written and not handed to the system yet.
+    /// Whether some written data has not been flushed yet.
     unflushed: bool,
 }
 
-/// Why there is no connection.
+/// The reason why a connection could not be opened.
 pub(super) enum NotOpen {
-    /// The node is there, and refuses: another would too.
+    /// The node refused the request, and other nodes would too.
     Refused(Box<Problem>),
     Failed(String),
 }
 
-/// A frame, or in words why there are no more.
+/// An incoming frame, or the reason why the connection ended.
 pub(super) enum Event {
     Text(Utf8Bytes),
-    /// Something that needs no answer was heard.
+    /// A frame, such as a ping, that only shows that the node is alive.
     Life,
     Lost(String),
 }
 
 impl Connection {
-    /// `connect` bounds the connection, `within` what the node then has to say before it can be used.
+    /// Opens a connection. `connect` limits the time to connect, and `within` the time for the WebSocket handshake and
+    /// the node's `hello`.
     pub(super) async fn open(
         url: &str,
         trust: Option<&Trust>,
@@ -47,7 +48,7 @@ impl Connection {
         let failed = |what: &str, why: &dyn std::fmt::Display| NotOpen::Failed(format!("{what}: {why}"));
         let socket = tokio::time::timeout(connect, tls::dial(url, trust))
             .await
-            .map_err(|_| failed("failed to connect", &"no answer in time"))?
+            .map_err(|_| failed("failed to connect", &"timed out"))?
             .map_err(|error| {
                 failed(
                     "failed to connect",
@@ -72,7 +73,7 @@ impl Connection {
                 match this.event().await {
                     Event::Text(text) => {
                         let hello: Hello = serde_json::from_str(&text)
-                            .map_err(|error| failed("the node does not begin as it should", &error))?;
+                            .map_err(|error| failed("the node's first frame is not a valid hello", &error))?;
                         let hints = Hints {
                             node: Some(hello.node),
                             leader: Some(hello.leader),
@@ -86,30 +87,31 @@ impl Connection {
         };
         tokio::time::timeout(within, begun)
             .await
-            .unwrap_or_else(|_| Err(failed("failed to open a WebSocket", &"no answer in time")))
+            .unwrap_or_else(|_| Err(failed("failed to open a WebSocket", &"timed out")))
     }
 
-    /// Written with the next [`Connection::event`]. Never waits: what is in flight bounds what there is to be kept.
+    /// Buffers a frame, which the next [`Connection::event`] flushes. The limit on sends in flight bounds the buffer.
     pub(super) fn put(&mut self, frame: Utf8Bytes) {
         self.unflushed = true;
-        // What fails here fails the next read too.
+        // An error here also fails the next read, and is handled there.
         if let Err(error) = self.stream.start_send_unpin(Message::Text(frame)) {
             tracing::debug!(%error, "failed to write a frame");
         }
     }
 
-    /// Reads while it writes: a node that is not read from does not read. Dropped before it is ready, it loses nothing.
+    /// Waits for the next event while flushing written frames. Both must run together, because a node stops reading if
+    /// its responses are not read. This method is cancel safe.
     pub(super) async fn event(&mut self) -> Event {
         std::future::poll_fn(|cx| {
             if let Poll::Ready(next) = self.stream.poll_next_unpin(cx) {
                 return Poll::Ready(match next {
                     Some(Ok(Message::Text(text))) => Event::Text(text),
                     Some(Ok(Message::Close(frame))) => Event::Lost(match frame {
-                        Some(frame) => format!("the node has closed it: {} {}", frame.code, frame.reason),
-                        None => "the node has closed it".to_owned(),
+                        Some(frame) => format!("the node closed the connection: {} {}", frame.code, frame.reason),
+                        None => "the node closed the connection".to_owned(),
                     }),
                     Some(Ok(_)) => {
-                        // A ping: its answer is to be written.
+                        // A ping queues a pong, which must be flushed.
                         self.unflushed = true;
                         Event::Life
                     }
@@ -131,14 +133,14 @@ impl Connection {
         .await
     }
 
-    /// Says goodbye, without waiting for long.
+    /// Sends a close frame, waiting at most `within`.
     pub(super) async fn close(mut self, within: Duration) {
-        // Whoever does not hear it notices the end of the connection.
+        // If the node misses the close frame, it still notices that the connection has ended.
         let _ = tokio::time::timeout(within, self.stream.close(None)).await;
     }
 }
 
-/// Of a refusal the body may not be there yet; its status is.
+/// Classifies a failed handshake by its status, because the response body may not have arrived.
 fn not_open(error: WsError) -> NotOpen {
     let WsError::Http(response) = error else {
         return NotOpen::Failed(format!("failed to open a WebSocket: {error}"));
@@ -149,7 +151,7 @@ fn not_open(error: WsError) -> NotOpen {
         type_: "about:blank".into(),
         title: status.canonical_reason().unwrap_or("Error").into(),
         status: status.as_u16(),
-        detail: "the node refuses a WebSocket".into(),
+        detail: "the node refused to open a WebSocket".into(),
         code: format!("http_{}", status.as_u16()),
         request_id: String::new(),
         retryable: !status.is_client_error(),

@@ -1,5 +1,5 @@
-//! The task behind a socket: connects, writes what is to be sent, hears the answers, and begins anew at another node
-//! when the connection is lost.
+//! A socket's background task. It connects, writes the sends, reads the responses, and reconnects to another node when
+//! the connection is lost.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -15,30 +15,31 @@ use crate::error::Error;
 use crate::wire::Sent;
 use crate::wire::socket::SocketProblem;
 
-/// A node gets so much more than the time that it was given, so that its own words about a time-out arrive.
+/// How much longer the client waits than the node's time-out, so that the node's own time-out error can arrive.
 const GRACE: Duration = Duration::from_secs(1);
-/// Changes to the node that another names as the leader, in a row: while leadership moves, two may each name the other.
+/// The maximum number of consecutive reconnects to a reported leader. During a leader change, two nodes may each name
+/// the other.
 const HOPS_MAX: u32 = 2;
-/// How long a goodbye may take.
+/// The time-out for closing a connection.
 const CLOSE_WITHIN: Duration = Duration::from_secs(1);
 
 pub(super) struct Driver {
     client: Client,
     orders: mpsc::Receiver<Order>,
-    /// By id, so in the order in which they were asked for.
+    /// The unfinished sends by id, which is the order in which they were made.
     pending: BTreeMap<u64, Pending>,
-    /// No further orders will come.
+    /// Whether all handles have been dropped, so that no more orders can arrive.
     is_closed: bool,
 }
 
-/// A connection, and whose it is in the route.
+/// An open connection, with its node's URL and index in the route.
 struct Reached {
     connection: Connection,
     node: usize,
     url: String,
 }
 
-/// What is looked at first of any frame.
+/// The fields needed to route an incoming frame.
 #[derive(Deserialize)]
 struct Head<'a> {
     #[serde(borrow)]
@@ -78,7 +79,7 @@ impl Driver {
             } = reached;
             match self.converse(&mut connection, node).await {
                 Some(why) => {
-                    tracing::debug!(url, why, pending = self.pending.len(), "a socket's connection is lost");
+                    tracing::debug!(url, why, pending = self.pending.len(), "lost a WebSocket connection");
                     let words = format!("{url}: {why}");
                     self.pending.values_mut().for_each(|pending| pending.lost(&words));
                     let mut route = self.client.shared.route();
@@ -93,7 +94,7 @@ impl Driver {
         self.pending.insert(order.id, Pending::new(order));
     }
 
-    /// Until some node is reached; none when nothing is left to be sent.
+    /// Tries nodes until one accepts a connection. Returns `None` if no pending sends are left.
     async fn connect(&mut self) -> Option<Reached> {
         let mut hops = 0;
         loop {
@@ -120,7 +121,7 @@ impl Driver {
                     if unknown {
                         self.client.learn_later(&choice.url);
                     }
-                    // A follower forwards, which costs both nodes something for every message.
+                    // Prefer the leader, because forwarding by a follower costs both nodes work for every message.
                     if better.index != choice.index && better.wait.is_zero() && hops < HOPS_MAX {
                         hops += 1;
                         connection.close(CLOSE_WITHIN).await;
@@ -151,14 +152,15 @@ impl Driver {
         }
     }
 
-    /// Those whose time is up have their answer.
+    /// Fails the sends whose deadline has passed.
     fn expire(&mut self, now: Instant) {
         for (_, pending) in self.pending.extract_if(.., |_, pending| pending.has_expired(now)) {
             pending.give_up();
         }
     }
 
-    /// Until the connection is lost, and why; none when nobody has anything more to send.
+    /// Exchanges frames until the connection is lost, and returns the reason. Returns `None` once all handles are
+    /// dropped and all sends have finished.
     async fn converse(&mut self, connection: &mut Connection, node: usize) -> Option<String> {
         let patience = self.client.options.attempt + GRACE;
         let idle = self.client.options.stream_idle;
@@ -168,8 +170,8 @@ impl Driver {
             if self.pending.is_empty() && self.is_closed {
                 return None;
             }
-            // Every answer that is there is heard before anything is written again, so that what is written goes out
-            // in one piece.
+            // The biased select reads all available responses before writing, so that outgoing frames are flushed
+            // together.
             let due = self.pending.values().map(|pending| pending.due(patience));
             let due = due.chain([heard + idle]).min().expect("there is at least one time");
             tokio::select! {
@@ -201,7 +203,7 @@ impl Driver {
                         return Some("a send was not answered in time".to_owned());
                     }
                     if now >= heard + idle {
-                        return Some("nothing was heard for too long".to_owned());
+                        return Some("the node was silent for too long".to_owned());
                     }
                     self.write_due(connection, now);
                     self.client.shared.route().served(node, true);
@@ -218,16 +220,16 @@ impl Driver {
         }
     }
 
-    /// An answer. In words why to go to another node, if that is to be done.
+    /// Handles a response frame. Returns a reason if the socket should switch to another node.
     fn hear(&mut self, text: &str, now: Instant) -> Option<String> {
         let Ok(Head { id: Some(id), type_ }) = serde_json::from_str(text) else {
-            tracing::debug!("a frame of a node that answers nothing");
+            tracing::debug!("ignored a frame without a request id");
             return None;
         };
         let id: u64 = id.parse().ok()?;
         match &*type_ {
             "sent" => {
-                // Answered twice: the first one holds.
+                // A duplicate response finds no pending send and is ignored.
                 let pending = self.pending.remove(&id)?;
                 pending.answer(serde_json::from_str::<Sent>(text).map_err(|error| Error::BadResponse {
                     detail: error.to_string(),

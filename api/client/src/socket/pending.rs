@@ -1,4 +1,4 @@
-//! A send that is not answered yet, and what becomes of it. Plain functions: no IO, and time comes in as an argument.
+//! The state and retry rules of an unfinished send. It does no IO and takes the time as an argument.
 
 use std::time::{Duration, Instant};
 
@@ -11,43 +11,43 @@ use crate::route::backoff;
 use crate::wire::socket::SocketProblem;
 use crate::wire::{Problem, Sent};
 
-/// A send, as it is handed to the socket's task.
+/// A send, as passed to the socket's task.
 #[derive(Debug)]
 pub(super) struct Order {
     pub(super) id: u64,
     pub(super) client_id: String,
-    /// The same on every connection.
+    /// The encoded frame, which is the same for every attempt.
     pub(super) frame: Utf8Bytes,
     pub(super) deadline: Instant,
     pub(super) answer: oneshot::Sender<Result<Sent, Error>>,
-    /// Among the sends in flight.
+    /// The permit that counts this send as in flight.
     pub(super) _place: OwnedSemaphorePermit,
 }
 
 #[derive(Debug)]
 pub(super) struct Pending {
     order: Order,
-    /// When it was written to the connection that there is now.
+    /// The time at which the current attempt was written. `None` if no attempt is in flight.
     sent_at: Option<Instant>,
-    /// Not to be written before.
+    /// The earliest time for the next attempt.
     not_before: Option<Instant>,
-    /// An earlier attempt may have been applied.
+    /// Whether an earlier attempt may have been applied.
     uncertain: bool,
     failures: u32,
-    /// Since when the store's disks are full.
+    /// The time of the first of the current run of disk-full errors.
     full_since: Option<Instant>,
     last_problem: Option<Box<Problem>>,
     last_words: String,
 }
 
-/// What a problem means.
+/// The action to take after an error response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Answered.
+    /// The refusal is final.
     Settled,
-    /// To be sent again on this connection.
+    /// Retry on this connection.
     Again,
-    /// To be sent again to another node: this one cannot serve.
+    /// Retry at another node, because this one cannot serve.
     Elsewhere,
 }
 
@@ -65,7 +65,7 @@ impl Pending {
         }
     }
 
-    /// The frame, if it is to be written now.
+    /// Returns the frame if it is due to be written, and marks it as sent.
     pub(super) fn frame_due(&mut self, now: Instant) -> Option<Utf8Bytes> {
         if self.sent_at.is_some() || self.not_before.is_some_and(|at| at > now) {
             return None;
@@ -74,8 +74,8 @@ impl Pending {
         Some(self.order.frame.clone())
     }
 
-    /// When there is something to be done about it, whatever is heard until then: its end, its next attempt, or
-    /// the time by which a living node would have answered.
+    /// Returns when this send next needs attention: its deadline, its next attempt, or the time-out of its current
+    /// attempt.
     pub(super) fn due(&self, patience: Duration) -> Instant {
         let next = self.not_before.or(self.sent_at.map(|at| at + patience));
         next.map_or(self.order.deadline, |next| next.min(self.order.deadline))
@@ -89,7 +89,7 @@ impl Pending {
         now >= self.order.deadline
     }
 
-    /// The connection is gone, and with it an answer that may have been on its way.
+    /// Records that the connection was lost. If an attempt was in flight, its outcome is unknown.
     pub(super) fn lost(&mut self, words: &str) {
         if self.sent_at.take().is_some() {
             self.uncertain = true;
@@ -98,15 +98,15 @@ impl Pending {
     }
 
     pub(super) fn answer(self, answer: Result<Sent, Error>) {
-        // Whoever has asked may be gone.
+        // The caller may have dropped its future.
         let _ = self.order.answer.send(answer);
     }
 
-    /// Its time is up.
+    /// Fails the send because its deadline has passed.
     pub(super) fn give_up(self) {
         let detail = match self.last_words.as_str() {
-            "" => "no answer in time".to_owned(),
-            words => format!("not in time: {words}"),
+            "" => "timed out".to_owned(),
+            words => format!("timed out: {words}"),
         };
         let error = if self.uncertain || self.sent_at.is_some() {
             self.unknown(detail)
@@ -119,11 +119,11 @@ impl Pending {
         self.answer(Err(error));
     }
 
-    /// The node has refused for good. Of an earlier attempt that tells only what is found out after it was looked
-    /// for: the id stands for another text, or a message to reply to is not there.
+    /// Fails the send after a final refusal. After an uncertain attempt, only a 422 is conclusive, because the node
+    /// sends it after looking up the `client_id` (the id has a different text, or the message to reply to is missing).
     pub(super) fn refuse(self, problem: Problem) {
         let error = if self.uncertain && problem.status != 422 {
-            self.unknown(format!("a repetition was refused: {}", problem.detail))
+            self.unknown(format!("a retry was refused: {}", problem.detail))
         } else {
             Error::Refused(Box::new(problem))
         };
@@ -138,7 +138,7 @@ impl Pending {
         }
     }
 
-    /// Notes a problem that is no end, or says that it is one.
+    /// Records an error response, and decides whether and where to retry.
     pub(super) fn hear(&mut self, said: &SocketProblem, now: Instant, jitter: f64) -> Verdict {
         let SocketProblem {
             problem,
@@ -166,7 +166,7 @@ impl Pending {
     }
 }
 
-/// Whether no further attempt would change it.
+/// Returns whether a retry would get the same refusal.
 fn is_final(problem: &Problem) -> bool {
     match problem.status {
         408 | 429 => false,

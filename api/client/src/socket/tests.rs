@@ -1,4 +1,4 @@
-//! A socket against nodes whose answers the test writes.
+//! Tests of `Socket` against fake nodes.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -15,13 +15,13 @@ use crate::testing::{dead_url, problem};
 use crate::wire::NewMessage;
 use crate::{Client, Error, Options};
 
-/// What the node does about a frame.
+/// The fake node's reaction to a frame.
 enum Act {
     Say(Value),
     Silence,
-    /// Ends the connection without a word.
+    /// Drops the connection without a close frame.
     Cut,
-    /// Goes down in an orderly way.
+    /// Sends a close frame, as a node does that shuts down.
     Close,
 }
 
@@ -33,7 +33,7 @@ struct FakeNode {
 }
 
 impl FakeNode {
-    /// `act(number, frame)` is asked about each frame; numbers count from 0 over all connections.
+    /// Starts a node that calls `act(number, frame)` for each frame. Frames are numbered from 0 across all connections.
     async fn start(id: u64, act: impl Fn(usize, &Value) -> Act + Send + Sync + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
@@ -66,7 +66,7 @@ async fn serve(
     log: Arc<Mutex<Vec<(usize, Value)>>>,
     act: Arc<impl Fn(usize, &Value) -> Act>,
 ) {
-    // What asks for something else than a socket is turned away.
+    // Ignore requests that are not WebSocket handshakes.
     let Ok(mut stream) = tokio_tungstenite::accept_hdr_async(socket, subprotocol).await else {
         return;
     };
@@ -146,7 +146,7 @@ const LONG: Duration = Duration::from_secs(20);
 async fn many_sends_are_answered_by_their_ids() {
     let held: Arc<Mutex<Vec<Value>>> = Arc::default();
     let node = FakeNode::start(1, move |number, frame| {
-        // Each is answered with the one before it, and the last two change places.
+        // Answer each frame only when the next one arrives, so the last is never answered.
         let mut held = held.lock().unwrap();
         held.push(frame.clone());
         match number {
@@ -183,7 +183,7 @@ async fn what_a_lost_connection_leaves_open_is_sent_again_as_it_was_to_another_n
         assert_eq!(socket.send("hall", text("0")).await.unwrap().seq, 1);
         let answers = join_all((1..4).map(|n| socket.send("hall", text(&n.to_string())))).await;
         let seqs: Vec<_> = answers.into_iter().map(|answer| answer.unwrap().seq).collect();
-        assert_eq!(seqs, [2, 3, 4], "in the order in which they were asked for");
+        assert_eq!(seqs, [2, 3, 4], "resent in their original order");
         let strip = |frames: Vec<(usize, Value)>| frames.into_iter().map(|(_, frame)| frame).collect::<Vec<_>>();
         assert_eq!(strip(first.frames())[1..], strip(second.frames())[..]);
     }
@@ -257,7 +257,7 @@ async fn sends_in_flight_are_bounded() {
     const LAST: usize = super::IN_FLIGHT_MAX - 1;
     let full = Arc::new(Notify::new());
     let told = Arc::clone(&full);
-    // The last one that fits is answered, and its place is taken by the one that waits for it.
+    // Answer only the last send that fits, so that the waiting send gets its permit.
     let node = FakeNode::start(1, move |number, frame| match number {
         LAST => sent(frame, 1),
         super::IN_FLIGHT_MAX => {
@@ -267,14 +267,14 @@ async fn sends_in_flight_are_bounded() {
         _ => Act::Silence,
     })
     .await;
-    // As patient with an answer: what is not answered in time is sent again.
+    // Use a long attempt time-out too, so that unanswered sends are not resent.
     let patient = patient_client(&[&node.url], LONG, LONG).socket();
     let sends = (0..=super::IN_FLIGHT_MAX).map(|n| tokio::spawn(patient.send("hall", text(&n.to_string()))));
     let sends: Vec<_> = sends.collect();
     let waited = tokio::time::timeout(LONG, full.notified()).await;
-    waited.expect("an answer makes room for the send that waits");
+    waited.expect("a response frees a permit for the waiting send");
 
-    // Another deadline than theirs: a place that is given back in time is rightly taken.
+    // Use a shorter deadline than the sends in flight, so that none of them expires and frees a permit.
     let hasty = super::Socket {
         deadline: Duration::from_millis(300),
         ..patient
@@ -286,7 +286,7 @@ async fn sends_in_flight_are_bounded() {
     }
     assert_eq!(node.frames().len(), super::IN_FLIGHT_MAX + 1, "the rest was never sent");
     let answered = sends.iter().filter(|send| send.is_finished()).count();
-    assert_eq!(answered, 1, "the others wait on");
+    assert_eq!(answered, 1, "the others are still waiting");
 }
 
 #[tokio::test]
@@ -299,6 +299,6 @@ async fn a_connection_is_closed_with_the_last_handle() {
     assert_eq!(
         answer.await.unwrap().unwrap().seq,
         1,
-        "a send that is not answered keeps it open"
+        "an unanswered send keeps the connection open"
     );
 }

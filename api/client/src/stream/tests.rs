@@ -1,4 +1,4 @@
-//! A stream cut at any place and resumed on another node gives each event once.
+//! Tests that a stream delivers each event once, wherever it is cut off and resumed.
 
 use std::time::Duration;
 
@@ -21,8 +21,8 @@ fn message(seq: u64) -> String {
     format!("event: message\nid: 1.1.{}\ndata: {data}\n\n", seq + 100)
 }
 
-/// A room of `count` messages as a node streams it: from the request's position on, cut after so
-/// many bytes, and the end of the connection.
+/// Streams a room of `count` messages from the request's position, and closes the connection after at most `bytes_max`
+/// bytes.
 fn serve(request: &Received, count: u64, bytes_max: usize) -> Reply {
     let after = match request.headers.get("last-event-id") {
         Some(id) => id.strip_prefix("1.1.").unwrap().parse::<u64>().unwrap() - 100,
@@ -48,7 +48,7 @@ async fn seqs(stream: &mut RoomStream, count: usize) -> Vec<u64> {
 
 #[tokio::test]
 async fn a_stream_that_is_cut_again_and_again_has_no_gap_and_no_duplicate() {
-    // Cuts inside the first frame, inside later ones, and at a frame's end.
+    // Cut at the end of a frame and at several offsets inside one.
     let frame = message(1).len();
     for cut in [frame, frame + 1, frame + 30, 2 * frame - 1, 2 * frame, 3 * frame + 9] {
         let one = FakeNode::start(move |request, _| serve(request, 9, cut)).await;
@@ -116,7 +116,7 @@ async fn edits_and_redactions_are_events_of_their_own() {
         }))
     };
     assert_eq!(stream.next().await.unwrap().body, edited(1, 7, Some("b"), Some("t")));
-    // What a later version adds does not matter; a text may be gone by now.
+    // Unknown fields are ignored, and the text may be absent after a redaction.
     assert_eq!(stream.next().await.unwrap().body, edited(2, 8, None, None));
     let redacted = stream.next().await.unwrap();
     assert_eq!(redacted.position.as_deref(), Some("1.1.9"));
@@ -145,7 +145,7 @@ async fn now_is_when_the_first_connection_began() {
     assert_eq!(received[0].headers.get("last-event-id"), None);
     assert_eq!(
         received[1].headers["last-event-id"], "1.1.104",
-        "what came between is not lost"
+        "events between the two connections are not lost"
     );
 }
 

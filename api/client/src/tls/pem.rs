@@ -1,14 +1,15 @@
-//! Certificates and keys out of PEM files, as people and tools save them. No error quotes the file.
+//! Parses certificates and keys from PEM files, tolerating common changes by editors and tools. Errors never quote the
+//! file's content.
 
 use rustls::pki_types::pem::{Error, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::secret;
 
-/// All certificates, in the order of the file.
+/// Returns all certificates in a PEM file, in order.
 ///
 /// # Errors
-/// Says why there is none.
+/// Fails with an explanation if the file is damaged or contains no certificate.
 pub fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     let text = cleaned(file);
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
@@ -22,10 +23,10 @@ pub fn certificates(file: &[u8]) -> Result<Vec<CertificateDer<'static>>, String>
     }
 }
 
-/// The first private key.
+/// Returns the first private key in a PEM file.
 ///
 /// # Errors
-/// Says why there is none.
+/// Fails with an explanation if the file is damaged or contains no usable key.
 pub fn private_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     let text = cleaned(file);
     if text.contains("ENCRYPTED") {
@@ -43,7 +44,7 @@ pub fn private_key(file: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| cause(file, &text, &error, missing))
 }
 
-/// The parser's own errors quote the file, so only their kind is used.
+/// Explains a parse failure. The parser's own messages quote the file, so only the error's kind is used.
 fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
     let goes_on = |line: &str| {
         let rest = line
@@ -59,7 +60,7 @@ fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
         _ if text.lines().any(goes_on) => {
             "it has lost its line ends, as happens in JSON or in a variable without quotes: copy the original file again"
         }
-        // Five dashes and BEGIN, in base64.
+        // This is `-----BEGIN` in base64.
         _ if text.starts_with("LS0tLS1CRUdJT") => "the whole file is encoded in base64: decode it (base64 -d)",
         Error::NoItemsFound => missing,
         Error::MissingSectionEnd { .. } => "it is damaged or half-written: an END line is missing",
@@ -71,9 +72,9 @@ fn cause(file: &[u8], text: &str, error: &Error, missing: &str) -> String {
     cause.to_owned()
 }
 
-/// Without what editors add, and with the line end that is missing where two files were joined.
+/// Removes byte order marks and stray white space, and restores a missing line end between concatenated files.
 fn cleaned(file: &[u8]) -> String {
-    // Tools write names above a certificate, in any encoding.
+    // Decode lossily, because tools write names above a certificate in any encoding.
     let text = String::from_utf8_lossy(&secret::decoded(file)).replace('\u{feff}', "");
     let text = text.replace("----------BEGIN ", "-----\n-----BEGIN ");
     let lines = secret::lines(text.as_bytes()).unwrap_or_default();
@@ -135,7 +136,7 @@ mod tests {
             let said = private_key(KEY.replace('\n', end).as_bytes()).unwrap_err();
             assert!(said.contains("lost its line ends"), "{end:?}: {said}");
         }
-        // Whatever happens to a byte, the error stays the same if the key is another one.
+        // However the file is damaged, the error must not depend on the key's content.
         let other = KEY.replace("BAUG", "Zm9v");
         for at in 0..KEY.len() {
             for put in ["", " ", "!", "-", "\n"] {

@@ -1,4 +1,4 @@
-//! Why a connection with TLS did not come about, in words for whoever can mend it.
+//! Turns TLS errors into messages that help an operator fix the problem.
 
 use std::error::Error as StdError;
 use std::io;
@@ -6,12 +6,12 @@ use std::io;
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, Error};
 
-/// What TLS says of it, if it was TLS that failed.
+/// Returns a readable explanation if the error was caused by TLS, or else `None`.
 pub fn explain(error: &(dyn StdError + 'static)) -> Option<String> {
     find(error).map(said)
 }
 
-/// Whether the other end has shown a certificate that is not good here: to ask again does not change that.
+/// Returns whether the peer's certificate was rejected, which retrying will not fix.
 pub(crate) fn is_untrusted(error: &(dyn StdError + 'static)) -> bool {
     matches!(find(error), Some(Error::InvalidCertificate(_)))
 }
@@ -22,7 +22,7 @@ fn find<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
         if let Some(found) = error.downcast_ref::<Error>() {
             return Some(found);
         }
-        // The source of an `io::Error` is that of what it holds.
+        // `io::Error::source` skips the wrapped error, so use `get_ref` to reach it.
         let held = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
         next = match held {
             Some(held) => Some(held as &(dyn StdError + 'static)),
@@ -35,10 +35,10 @@ fn find<'a>(error: &'a (dyn StdError + 'static)) -> Option<&'a Error> {
 pub(super) fn said(error: &Error) -> String {
     match error {
         Error::InvalidCertificate(error) => certificate(error),
-        Error::NoCertificatesPresented => "the other side has shown no certificate".to_owned(),
+        Error::NoCertificatesPresented => "the other side presented no certificate".to_owned(),
         Error::AlertReceived(alert) => alerted(*alert),
         Error::InvalidMessage(_) | Error::InappropriateMessage { .. } => {
-            "the other side does not speak TLS there".to_owned()
+            "the other side does not speak TLS at this address".to_owned()
         }
         other => other.to_string(),
     }
@@ -52,11 +52,11 @@ fn certificate(error: &CertificateError) -> String {
         }
         CertificateError::NotValidYet => "the certificate is not valid yet: is a clock wrong?".to_owned(),
         CertificateError::NotValidYetContext { time, not_before } => format!(
-            "the certificate is valid only in {}: is a clock wrong?",
+            "the certificate only becomes valid in {}: is a clock wrong?",
             between(*time, *not_before)
         ),
         CertificateError::UnknownIssuer => {
-            "unknown issuer: the certificate is not of a trusted authority (CA); the cluster's own is named with --ca-file"
+            "unknown issuer: the certificate is not from a trusted authority (CA); pass the cluster's CA with --ca-file"
                 .to_owned()
         }
         CertificateError::BadSignature => "the certificate was not signed by the authority that it names".to_owned(),
@@ -70,26 +70,26 @@ fn certificate(error: &CertificateError) -> String {
             )
         }
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
-            "the certificate may not be used for this (extended key usage; nodes need serverAuth and clientAuth)".to_owned()
+            "the certificate has the wrong extended key usage (nodes need serverAuth and clientAuth)".to_owned()
         }
-        other => format!("the certificate is not good: {other}"),
+        other => format!("the certificate is invalid: {other}"),
     }
 }
 
-/// `DnsName("a.example")` and `IpAddress(127.0.0.1)` as people write them.
+/// Extracts the bare name from `DnsName("a.example")` or `IpAddress(127.0.0.1)`.
 fn plain(name: &str) -> &str {
     let inner = name.split_once('(').and_then(|(_, rest)| rest.strip_suffix(')'));
     inner.unwrap_or(name).trim_matches('"')
 }
 
-/// What the other side thinks of this one.
+/// Describes a TLS alert that the peer sent.
 fn alerted(alert: AlertDescription) -> String {
     let why = match alert {
         AlertDescription::CertificateExpired => "it has expired, or is not valid yet",
         AlertDescription::UnknownCA => "it does not trust the authority (CA) that has issued it",
-        AlertDescription::BadCertificate => "it is damaged, or somebody else's",
+        AlertDescription::BadCertificate => "it is damaged, or was issued for someone else",
         AlertDescription::CertificateRevoked => "it was revoked",
-        AlertDescription::UnsupportedCertificate => "it may not be used for this (extended key usage)",
+        AlertDescription::UnsupportedCertificate => "it has the wrong extended key usage",
         AlertDescription::DecryptError => "it was not signed by the authority that it names",
         AlertDescription::CertificateRequired => return "the other side demands a certificate".to_owned(),
         other => return format!("the other side has ended the handshake: {other:?}"),
@@ -97,7 +97,7 @@ fn alerted(alert: AlertDescription) -> String {
     format!("the other side refuses this side's certificate: {why}")
 }
 
-/// In the largest unit that fits.
+/// Formats the time from `from` to `to` in the largest unit that fits.
 fn between(from: UnixTime, to: UnixTime) -> String {
     let seconds = to.as_secs().saturating_sub(from.as_secs());
     let (number, unit) = match seconds {
@@ -139,7 +139,7 @@ mod tests {
             time: at(0),
             not_before: at(60),
         };
-        assert!(certificate(&early).starts_with("the certificate is valid only in 1 minute:"));
+        assert!(certificate(&early).starts_with("the certificate only becomes valid in 1 minute:"));
         let other = CertificateError::NotValidForNameContext {
             expected: "b.example".try_into().unwrap(),
             presented: vec!["DnsName(\"a.example\")".into(), "IpAddress(10.0.0.1)".into()],

@@ -1,11 +1,11 @@
-//! What the events of streams carry as `data`, for those who read the OpenAPI document. Nothing here has values: a field of
-//! [`RoomEvents`] or [`FeedEvents`] stands for the event of its name.
+//! The schemas of the `data` in stream events. These types exist only for the OpenAPI document and are never
+//! instantiated. Each field of [`RoomEvents`] or [`FeedEvents`] describes the event with that name.
 
 use schemars::JsonSchema;
 
 use super::{Edited, Election, LockStatus, Message, Presence, Redacted, Role, Room, Summary, User, schema};
 
-/// The events of `GET /v1/rooms/{room}/stream`. A property has the name of an event, and the schema of its `data`.
+/// The events of `GET /v1/rooms/{room}/stream`. Each property is named after an event and describes its `data`.
 #[derive(Debug, JsonSchema)]
 pub struct RoomEvents {
     pub message: Message,
@@ -20,8 +20,8 @@ pub struct RoomEvents {
     pub expired: RoomExpired,
 }
 
-/// The events of `GET /v1/stream`, of `GET /v1/sync`, and of a socket that follows. A property has the name of an event,
-/// and the schema of its `data`.
+/// The events of `GET /v1/stream`, `GET /v1/sync`, and a WebSocket after `follow`. Each property is named after an
+/// event and describes its `data`.
 #[derive(Debug, JsonSchema)]
 pub struct FeedEvents {
     pub message: Message,
@@ -46,13 +46,13 @@ pub struct FeedEvents {
     pub expired: FeedExpired,
 }
 
-/// The events of `GET /v1/locks/{lock}/stream`. A property has the name of an event, and the schema of its `data`.
+/// The events of `GET /v1/locks/{lock}/stream`. Each property is named after an event and describes its `data`.
 #[derive(Debug, JsonSchema)]
 pub struct LockEvents {
     pub lock: LockStatus,
 }
 
-/// The events of `GET /v1/elections/{election}/stream`. A property has the name of an event, and the schema of its `data`.
+/// The events of `GET /v1/elections/{election}/stream`. Each property is named after an event and describes its `data`.
 #[derive(Debug, JsonSchema)]
 pub struct ElectionEvents {
     pub election: Election,
@@ -69,9 +69,9 @@ pub struct ReactionEvent {
     pub key: String,
     #[schemars(with = "schema::Name")]
     pub user: String,
-    /// How many users react with this key now.
+    /// The number of users who currently have this reaction.
     pub count: u64,
-    /// `true`: the user took the reaction back.
+    /// `true` if the user removed the reaction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub removed: Option<bool>,
 }
@@ -87,7 +87,7 @@ pub struct PinEvent {
     pub pinned: bool,
 }
 
-/// Somebody joined, left, has another role or another name, or was banned.
+/// A user joined or left the room, changed role or name, or was banned or unbanned.
 #[derive(Debug, JsonSchema)]
 pub struct MemberEvent {
     #[schemars(with = "schema::Name")]
@@ -96,22 +96,22 @@ pub struct MemberEvent {
     pub rev: u64,
     #[schemars(with = "schema::Name")]
     pub user: String,
-    /// Absent: the user is no member now.
+    /// The user's role. Absent if the user is not a member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
-    /// The name until now.
+    /// The user's previous name, after a rename.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Name")]
     pub was: Option<String>,
-    /// `false`: a ban was lifted.
+    /// `true` if the user was banned, or `false` if a ban was lifted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub banned: Option<bool>,
-    /// The room, if it is the caller who joined. Only in a feed.
+    /// The room's summary, if the caller is the user who joined. Only in a feed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub summary: Option<Summary>,
 }
 
-/// The room as it is now, or that it was deleted.
+/// The room's current state, or a notice that it was deleted.
 #[derive(Debug, JsonSchema)]
 #[serde(untagged)]
 pub enum RoomEvent {
@@ -125,11 +125,11 @@ pub struct RoomDeleted {
     pub room: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// `true`.
+    /// Always `true`.
     pub deleted: bool,
 }
 
-/// Up to which change the reader has been told.
+/// The room and the revision up to which its events have been delivered.
 #[derive(Debug, JsonSchema)]
 pub struct RoomPlace {
     #[schemars(with = "schema::Name")]
@@ -138,18 +138,18 @@ pub struct RoomPlace {
     pub rev: u64,
 }
 
-/// The position is no longer kept.
+/// The stream's position has expired, so the events after it cannot be delivered.
 #[derive(Debug, JsonSchema)]
 pub struct RoomExpired {
     #[schemars(with = "schema::Name")]
     pub room: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// Read the history, then resume here.
+    /// The oldest available position. Read the room's history, then resume from this position.
     pub oldest: String,
 }
 
-/// The caller has read more on another device, or something else has changed what is unread.
+/// The caller's unread counts have changed, for example after reading on another device.
 #[derive(Debug, JsonSchema)]
 pub struct ReadEvent {
     #[schemars(with = "schema::Name")]
@@ -160,14 +160,14 @@ pub struct ReadEvent {
     pub read: u64,
     pub unread: u64,
     pub mentions: u64,
-    /// Up to here they are counted.
+    /// The seq up to which `unread` and `mentions` are counted.
     #[schemars(with = "schema::Seq")]
     pub last_seq: u64,
-    /// The caller wants no notifications.
+    /// Whether the caller has turned off notifications for this room.
     pub muted: bool,
 }
 
-/// How far a member has got and read the messages.
+/// The seqs up to which a member has received and read the room's messages.
 #[derive(Debug, JsonSchema)]
 pub struct ReceiptEvent {
     #[schemars(with = "schema::Name")]
@@ -188,11 +188,12 @@ pub struct InvitationEvent {
     pub room: String,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
-    /// `false`: the caller may not join any more.
+    /// Whether the caller is invited. `false` means that the invitation has ended.
     pub invited: bool,
 }
 
-/// A changed profile, or that any may have changed: then ask again for those that you show.
+/// A changed user profile, or a notice that any profile may have changed. After a notice, reload the profiles that you
+/// display.
 #[derive(Debug, JsonSchema)]
 #[serde(untagged)]
 pub enum UserEvent {
@@ -202,13 +203,13 @@ pub enum UserEvent {
 
 #[derive(Debug, JsonSchema)]
 pub struct AllUsers {
-    /// `true`.
+    /// Always `true`.
     pub all: bool,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }
 
-/// The caller has blocked somebody, or no longer.
+/// The caller has blocked or unblocked a user.
 #[derive(Debug, JsonSchema)]
 pub struct BlockedEvent {
     #[schemars(with = "schema::Name")]
@@ -218,7 +219,7 @@ pub struct BlockedEvent {
     pub blocked: bool,
 }
 
-/// Forget it after 6 seconds.
+/// A user started or stopped typing. Discard the indicator after 6 seconds unless it is repeated.
 #[derive(Debug, JsonSchema)]
 pub struct TypingEvent {
     #[schemars(with = "schema::Name")]
@@ -228,7 +229,7 @@ pub struct TypingEvent {
     pub typing: bool,
 }
 
-/// The caller changed a value of `/v1/me/data`.
+/// The caller changed a value under `/v1/me/data`.
 #[derive(Debug, JsonSchema)]
 pub struct DataEvent {
     pub key: String,
@@ -236,25 +237,25 @@ pub struct DataEvent {
     pub rev: u64,
 }
 
-/// A session of the caller has ended.
+/// One of the caller's sessions has ended.
 #[derive(Debug, JsonSchema)]
 pub struct SessionEvent {
     #[schemars(with = "schema::Rev")]
     pub session: u64,
-    /// `true`.
+    /// Always `true`.
     pub ended: bool,
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }
 
-/// Up to which change the reader has been told.
+/// The revision up to which the feed's events have been delivered.
 #[derive(Debug, JsonSchema)]
 pub struct FeedPlace {
     #[schemars(with = "schema::Rev")]
     pub rev: u64,
 }
 
-/// The position is no longer kept: begin again with the overview.
+/// The feed's position has expired. Load the overview again and follow from its position.
 #[derive(Debug, JsonSchema)]
 pub struct FeedExpired {
     #[schemars(with = "schema::Rev")]

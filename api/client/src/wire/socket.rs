@@ -1,21 +1,22 @@
-//! What is said over a socket (`GET /v1/ws`): one JSON object in each text frame. A node reads requests as strictly
-//! as bodies; its answers may gain fields.
+//! The frames of the WebSocket API (`GET /v1/ws`). Each text frame holds one JSON object. Nodes validate requests as
+//! strictly as HTTP bodies, and responses may gain fields in later versions.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{BatchMessage, BatchPost, NewMessage, Post, Problem, Sent, SentBatch, schema};
 
-/// The subprotocol of this version.
+/// The WebSocket subprotocol of this API version.
 pub const SUBPROTOCOL: &str = "quorate.v1";
-/// Before a token that is offered as a subprotocol, where no header can be sent: in a browser.
+/// The prefix for passing a token as a subprotocol, for browsers, which cannot set headers on a WebSocket.
 pub const BEARER_SUBPROTOCOL: &str = "bearer.";
 
-/// What a client says, without what came later: [`SocketFrame`] has it all. `id` is its own: it comes back with the answer.
+/// A frame from the client, without the features of later versions; [`SocketFrame`] has them all. The client chooses
+/// `id`, and the response has the same one.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum SocketRequest<'a> {
-    /// As `POST /v1/rooms/{room}/messages`.
+    /// Sends a message, like `POST /v1/rooms/{room}/messages`.
     Send {
         #[schemars(with = "schema::FrameId")]
         id: &'a str,
@@ -26,7 +27,7 @@ pub enum SocketRequest<'a> {
         #[serde(flatten)]
         conditions: SendConditions<'a>,
     },
-    /// As `POST /v1/rooms/{room}/messages/batch`.
+    /// Sends a batch of messages, like `POST /v1/rooms/{room}/messages/batch`.
     SendBatch {
         #[schemars(with = "schema::FrameId")]
         id: &'a str,
@@ -36,14 +37,14 @@ pub enum SocketRequest<'a> {
         #[serde(flatten)]
         conditions: SendConditions<'a>,
     },
-    /// For those who cannot send a WebSocket's own pings.
+    /// A ping, for clients that cannot send WebSocket ping frames.
     Ping {
         #[schemars(with = "schema::FrameId")]
         id: &'a str,
     },
 }
 
-/// All that a client may say.
+/// Any frame that a client can send.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum SocketFrame<'a> {
@@ -53,7 +54,7 @@ pub enum SocketFrame<'a> {
     Ping(SocketPing<'a>),
 }
 
-/// As `POST /v1/rooms/{room}/messages`.
+/// Sends a message, like `POST /v1/rooms/{room}/messages`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SocketPost<'a> {
     #[schemars(with = "schema::FrameId")]
@@ -74,7 +75,7 @@ pub enum PostType {
     Send,
 }
 
-/// As `POST /v1/rooms/{room}/messages/batch`.
+/// Sends a batch of messages, like `POST /v1/rooms/{room}/messages/batch`.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SocketPosts<'a> {
     #[schemars(with = "schema::FrameId")]
@@ -94,7 +95,7 @@ pub enum PostsType {
     SendBatch,
 }
 
-/// For those who cannot send a WebSocket's own pings.
+/// A ping, for clients that cannot send WebSocket ping frames.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct SocketPing<'a> {
     #[schemars(with = "schema::FrameId")]
@@ -109,18 +110,18 @@ pub enum PingType {
     Ping,
 }
 
-/// Follows everything that concerns the caller, as `GET /v1/stream` does. Another one takes the place of the first.
+/// Subscribes to the caller's feed, like `GET /v1/stream`. A later `follow` replaces the earlier one.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 pub struct Follow<'a> {
     #[schemars(with = "schema::FrameId")]
     pub id: &'a str,
     #[serde(rename = "type")]
     pub type_: FollowType,
-    /// Behind it; from now on without it.
+    /// The position after which events start. If absent, only new events are sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Position")]
     pub position: Option<&'a str>,
-    /// Up to 500 users whose `presence` events are to come too.
+    /// Up to 500 users whose `presence` events to include.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<schema::Name>", length(max = 500))]
     pub presence: Option<&'a [String]>,
@@ -132,7 +133,7 @@ pub enum FollowType {
     Follow,
 }
 
-/// All that a node may say.
+/// Any frame that a node can send.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(untagged)]
 pub enum SocketNews {
@@ -143,9 +144,9 @@ pub enum SocketNews {
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum SocketFeed {
-    /// The events come behind it.
+    /// Confirms a `follow`. The events start after `position`.
     Following { id: String, position: String },
-    /// As in [`super::Sync`].
+    /// An event of the feed, as in [`super::Sync`].
     Event {
         event: String,
         position: String,
@@ -153,27 +154,27 @@ pub enum SocketFeed {
     },
 }
 
-/// What headers say of a send over HTTP.
+/// The options of a send that are headers in an HTTP request.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub struct SendConditions<'a> {
-    /// As the header `Idempotency-Key`.
+    /// The equivalent of the `Idempotency-Key` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::FrameKey")]
     pub idempotency_key: Option<&'a str>,
-    /// As the header `If-Lock`: `NAME;token=N`.
+    /// The equivalent of the `If-Lock` header: `NAME;token=N`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub if_lock: Option<&'a str>,
-    /// As the header `If-Match`, the bare revision.
+    /// The equivalent of the `If-Match` header, with the revision as a plain number.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "schema::Rev")]
     pub if_match: Option<u64>,
-    /// As the header `Request-Timeout-Ms`.
+    /// The equivalent of the `Request-Timeout-Ms` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 60_000))]
     pub timeout_ms: Option<u64>,
 }
 
-/// What a node says.
+/// A node's greeting, or its response to a request frame.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum SocketAnswer {
@@ -182,9 +183,9 @@ pub enum SocketAnswer {
         id: String,
         #[serde(flatten)]
         sent: Sent,
-        /// The state that the answer reflects.
+        /// The position of the state that this response reflects.
         position: String,
-        /// It was decided before.
+        /// Whether this is the stored result of an earlier attempt.
         #[serde(skip_serializing_if = "std::ops::Not::not")]
         replayed: bool,
     },
@@ -199,12 +200,12 @@ pub enum SocketAnswer {
     Pong {
         id: String,
     },
-    /// Without an `id` where the frame had none that could be read.
+    /// An error response. It has no `id` if none could be read from the request frame.
     Error {
         #[serde(skip_serializing_if = "Option::is_none")]
         id: Option<String>,
         problem: SocketProblem,
-        /// The state in which it was refused, where one was looked at.
+        /// The position of the state against which the request was refused, if the state was consulted.
         #[serde(skip_serializing_if = "Option::is_none")]
         position: Option<String>,
         #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -212,23 +213,24 @@ pub enum SocketAnswer {
     },
 }
 
-/// The first frame of a node.
+/// The first frame that a node sends on a connection.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hello {
     pub node: u64,
-    /// The leader as this node knows it.
+    /// The id of the leader, if this node knows it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<u64>,
     pub term: u64,
-    /// Requests at work on this socket. With so many the node reads no further until one is answered.
+    /// The maximum number of requests in flight on this socket. At the limit, the node stops reading until it has
+    /// answered one.
     pub in_flight_max: u64,
-    /// Bytes of a frame.
+    /// The maximum size of a frame in bytes.
     pub frame_bytes_max: u64,
-    /// The node pings after so long a silence, and gives the socket up after another.
+    /// The silence after which the node sends a ping. It closes the socket if the silence lasts for another interval.
     pub ping_interval_ms: u64,
 }
 
-/// A problem, and in how many milliseconds it is worth to try again, where the node can say.
+/// An error, with the number of milliseconds to wait before retrying if the node can estimate it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SocketProblem {
     #[serde(flatten)]

@@ -1,4 +1,4 @@
-//! Sockets to a node whose answers the test writes.
+//! Tests of `Sockets` against a fake node.
 
 use quorate_client::{Client, Options};
 use serde_json::{Value, json};
@@ -11,7 +11,7 @@ use super::*;
 
 type Accepted = WebSocketStream<TcpStream>;
 
-/// A node that says hello to each connection, and then does what the test's function does.
+/// Starts a fake node that sends `hello` on each connection and then runs `serve`. Returns its URL.
 async fn node<F>(serve: impl Fn(usize, Accepted) -> F + Send + 'static) -> String
 where
     F: Future<Output = ()> + Send + 'static,
@@ -84,7 +84,7 @@ async fn answers_find_those_who_asked_in_whatever_order_they_come() {
         }
         assert!(
             next(&mut stream).await.is_none(),
-            "it says goodbye when nobody asks any more"
+            "the socket closes when the handle is dropped"
         );
     })
     .await;
