@@ -1,9 +1,9 @@
 //! A Quorate client that follows the leader, fails over between nodes, and never applies a write twice.
 //!
-//! All attempts of a write share one idempotency key, so the client can safely retry after a broken connection or
-//! a 504. If the result is still unknown at the deadline, the call fails with [`Error::OutcomeUnknown`]. A [`RoomStream`]
-//! resumes on any node after the last event that it returned. A [`Socket`] sends many messages concurrently over one
-//! WebSocket, also without duplicates.
+//! All attempts of a write share one idempotency key, so the client can safely retry after a time-out or a broken
+//! connection. If the result is still unknown at the deadline, the call fails with [`Error::OutcomeUnknown`]. A
+//! [`RoomStream`] resumes on any node after the last event that it returned. A [`Socket`] sends many messages
+//! concurrently over one WebSocket, also without duplicates.
 //!
 //! For backend services (docs/BUS.md), the crate has [`Consumer`], [`Discovery`], [`Breaker`], [`HookSecret`], and the
 //! self-renewing guards [`RenewingLock`], [`Candidacy`] and [`Registration`].
