@@ -2,8 +2,8 @@ import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 /** The globals that Node adds to the language, and the browser globals that tests use inside the page. */
-const known = ["process", "console", "fetch", "setTimeout", "clearTimeout", "Buffer", "URL", "Blob"];
-const inPage = ["window", "document", "MutationObserver"];
+const nodeGlobals = ["process", "console", "fetch", "setTimeout", "clearTimeout", "Buffer", "URL", "Blob"];
+const browserGlobals = ["window", "document", "MutationObserver"];
 
 export default tseslint.config(
   { ignores: ["dist/"] },
@@ -25,6 +25,8 @@ export default tseslint.config(
   },
   {
     files: ["test/**/*.js", "*.js"],
-    languageOptions: { globals: Object.fromEntries([...known, ...inPage].map((name) => [name, "readonly"])) },
+    languageOptions: {
+      globals: Object.fromEntries([...nodeGlobals, ...browserGlobals].map((name) => [name, "readonly"])),
+    },
   },
 );

@@ -2,7 +2,7 @@ import eslint from "@eslint/js";
 import tseslint from "typescript-eslint";
 
 /** The globals that Node adds to the language. */
-const known =
+const nodeGlobals =
   "process console fetch setTimeout clearTimeout Buffer URL Blob File Headers Response AbortController AbortSignal".split(
     " ",
   );
@@ -23,7 +23,7 @@ export default tseslint.config(
   {
     files: ["test/**/*.js", "scripts/**/*.js", "*.js"],
     languageOptions: {
-      globals: Object.fromEntries(known.map((name) => [name, "readonly"])),
+      globals: Object.fromEntries(nodeGlobals.map((name) => [name, "readonly"])),
     },
   },
 );

@@ -468,7 +468,7 @@ function isRefusal(error) {
   return error instanceof QuorateError && !error.retryable;
 }
 
-// ../sdk/typescript/src/nodes.ts
+// ../sdk/typescript/src/client/nodes.ts
 var PAUSE_MIN_MS = 10;
 var PAUSE_GROWTH = 1.5;
 var PAUSE_MAX_MS = 1e3;
@@ -476,9 +476,9 @@ var Nodes = class {
   #nodes;
   #preferred;
   /** Starts with a random node, so that clients do not all use the first one. */
-  constructor(urls, chance) {
+  constructor(urls, random2) {
     const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
-    const preferred = nodes[Math.min(Math.floor(chance * nodes.length), nodes.length - 1)];
+    const preferred = nodes[Math.min(Math.floor(random2 * nodes.length), nodes.length - 1)];
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
     }
@@ -493,23 +493,23 @@ var Nodes = class {
    */
   choose(now) {
     const start = this.#nodes.indexOf(this.#preferred);
-    const inTurn = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
-    const node = inTurn.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
+    const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
+    const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
     return { node, waitMs: Math.max(0, node.notBefore - now) };
   }
-  served(node) {
+  succeeded(node) {
     node.failures = 0;
     node.notBefore = 0;
     this.#preferred = node;
   }
-  failed(node, now, retryAfterMs, chance) {
-    const pauseMs = Math.max(retryAfterMs, pauseAfter(node.failures, chance));
+  failed(node, now, retryAfterMs, random2) {
+    const pauseMs = Math.max(retryAfterMs, backoffMs(node.failures, random2));
     node.failures += 1;
     node.notBefore = Math.max(node.notBefore, now + pauseMs);
   }
 };
-function pauseAfter(failures, chance, maxMs = PAUSE_MAX_MS) {
-  return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + chance / 2);
+function backoffMs(failures, random2, maxMs = PAUSE_MAX_MS) {
+  return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + random2 / 2);
 }
 function parse(text) {
   const url = URL.canParse(text) ? new URL(text) : void 0;
@@ -519,7 +519,7 @@ function parse(text) {
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
-// ../sdk/typescript/src/path.ts
+// ../sdk/typescript/src/client/path.ts
 function pathOf(template, names = {}, query = {}) {
   const path = template.replace(/\{(\w+)\}/g, (_3, key) => {
     const name = String(names[key] ?? "");
@@ -534,7 +534,7 @@ function pathOf(template, names = {}, query = {}) {
   return parameters.length === 0 ? path : `${path}?${parameters.join("&")}`;
 }
 
-// ../sdk/typescript/src/sse.ts
+// ../sdk/typescript/src/client/sse.ts
 var FRAME_LENGTH_MAX = 32 * 2 ** 20;
 var SseDecoder = class {
   #rest = "";
@@ -581,7 +581,7 @@ var SseDecoder = class {
   }
 };
 
-// ../sdk/typescript/src/time.ts
+// ../sdk/typescript/src/util/time.ts
 async function sleep(ms, signal) {
   signal?.throwIfAborted();
   await new Promise((resolve) => {
@@ -595,12 +595,12 @@ async function sleep(ms, signal) {
   });
   signal?.throwIfAborted();
 }
-function whenOnline(listener) {
+function onOnline(listener) {
   const page = globalThis;
   page.addEventListener?.("online", listener);
   return () => page.removeEventListener?.("online", listener);
 }
-function whenFrozen(listener) {
+function onFreezeChange(listener) {
   const page = globalThis;
   const listening = new AbortController();
   for (const name of ["freeze", "resume"]) {
@@ -617,11 +617,11 @@ function whenFrozen(listener) {
   };
 }
 
-// ../sdk/typescript/src/feed.ts
+// ../sdk/typescript/src/chat/feed.ts
 var SILENT_MS_MAX = 2e4;
-var LOOK_EVERY_MS = 2e3;
+var CHECK_INTERVAL_MS = 2e3;
 var PAUSE_MAX_MS2 = 1e4;
-var SPREAD_MS = 300;
+var RECONNECT_JITTER_MS = 300;
 var Feed = class {
   #quorate;
   #handlers;
@@ -630,7 +630,7 @@ var Feed = class {
   #stream;
   #isFrozen = false;
   /** Aborted to cut short the pause before the next connection. */
-  #hurry = new AbortController();
+  #pause = new AbortController();
   constructor(quorate, position, presence, handlers) {
     this.#quorate = quorate;
     this.#position = position;
@@ -643,7 +643,7 @@ var Feed = class {
     this.reconnect();
   }
   reconnect() {
-    this.#hurry.abort();
+    this.#pause.abort();
     this.#stream?.close();
   }
   /**
@@ -651,35 +651,35 @@ var Feed = class {
    * signed out.
    */
   async run(signal) {
-    const hurry = () => {
+    const reconnect = () => {
       this.reconnect();
     };
-    signal.addEventListener("abort", hurry);
-    const stop = whenOnline(hurry);
-    const stopFreezing = whenFrozen((isFrozen) => {
+    signal.addEventListener("abort", reconnect);
+    const stop = onOnline(reconnect);
+    const stopFreezing = onFreezeChange((isFrozen) => {
       this.#isFrozen = isFrozen;
-      hurry();
+      reconnect();
     });
     try {
       for (let failures = 0; ; ) {
-        this.#hurry = new AbortController();
-        const hasHeard = !this.#isFrozen && await this.#connection(signal);
+        this.#pause = new AbortController();
+        const hasReceived = !this.#isFrozen && await this.#readConnection(signal);
         if (signal.aborted) {
           return;
         }
         this.#handlers.connected(false);
-        failures = hasHeard ? 0 : failures + 1;
-        const pauseMs = hasHeard ? SPREAD_MS * Math.random() : pauseAfter(failures + 5, Math.random(), PAUSE_MAX_MS2);
-        await sleep(pauseMs, this.#hurry.signal).catch(() => void 0);
+        failures = hasReceived ? 0 : failures + 1;
+        const pauseMs = hasReceived ? RECONNECT_JITTER_MS * Math.random() : backoffMs(failures + 5, Math.random(), PAUSE_MAX_MS2);
+        await sleep(pauseMs, this.#pause.signal).catch(() => void 0);
       }
     } finally {
-      signal.removeEventListener("abort", hurry);
+      signal.removeEventListener("abort", reconnect);
       stop();
       stopFreezing();
     }
   }
   /** Reads one connection until it ends. Returns whether any event arrived. */
-  async #connection(signal) {
+  async #readConnection(signal) {
     const presence = this.#presence;
     const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
     let stream;
@@ -695,41 +695,41 @@ var Feed = class {
     if (presence !== this.#presence || this.#isFrozen) {
       stream.close();
     }
-    let heardAt = Date.now();
-    let hasHeard = false;
-    const look = setInterval(() => {
-      if (Date.now() - heardAt > SILENT_MS_MAX) {
+    let receivedAt = Date.now();
+    let hasReceived = false;
+    const silenceCheck = setInterval(() => {
+      if (Date.now() - receivedAt > SILENT_MS_MAX) {
         stream.close();
       }
-    }, LOOK_EVERY_MS);
+    }, CHECK_INTERVAL_MS);
     try {
       const [text, frames] = [new TextDecoder(), new SseDecoder()];
       for (; ; ) {
         const chunk = await stream.chunks.read().catch(() => void 0);
         if (!chunk?.value || signal.aborted) {
-          return hasHeard;
+          return hasReceived;
         }
-        heardAt = Date.now();
+        receivedAt = Date.now();
         const events = frames.push(text.decode(chunk.value, { stream: true })).map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) }));
         if (events.length > 0) {
-          if (!hasHeard) {
-            hasHeard = true;
+          if (!hasReceived) {
+            hasReceived = true;
             this.#handlers.connected(true);
           }
-          this.#take(events);
+          this.#deliver(events);
         }
       }
     } finally {
-      clearInterval(look);
+      clearInterval(silenceCheck);
       this.#stream = void 0;
       stream.close();
-      if (!this.#hurry.signal.aborted) {
+      if (!this.#pause.signal.aborted) {
         stream.lost();
       }
     }
   }
-  #take(events) {
-    this.#handlers.take(events);
+  #deliver(events) {
+    this.#handlers.apply(events);
     for (const { event, position } of events) {
       if (event === "expired") {
         throw new QuorateError({
@@ -744,14 +744,14 @@ var Feed = class {
   }
 };
 
-// ../sdk/typescript/src/people.ts
+// ../sdk/typescript/src/chat/people.ts
 var PROFILES_MAX = 5e3;
-var FOUND_MAX = 100;
+var LOOKUP_MAX = 100;
 var People = class {
   #quorate;
   #changed;
   #profiles = /* @__PURE__ */ new Map();
-  #wanted = /* @__PURE__ */ new Set();
+  #queued = /* @__PURE__ */ new Set();
   #presence = /* @__PURE__ */ new Map();
   constructor(quorate, changed) {
     this.#quorate = quorate;
@@ -764,17 +764,17 @@ var People = class {
     this.#profiles.set(key, profile);
     if (profile.isStale) {
       profile.isStale = false;
-      if (this.#wanted.size === 0) {
-        queueMicrotask(() => void this.#find());
+      if (this.#queued.size === 0) {
+        queueMicrotask(() => void this.#loadQueued());
       }
-      this.#wanted.add(key);
+      this.#queued.add(key);
     }
     return profile.user;
   }
   presence(user) {
     return this.#presence.get(user);
   }
-  take(event) {
+  apply(event) {
     if ("all" in event) {
       for (const profile of this.#profiles.values()) {
         profile.isStale = true;
@@ -788,7 +788,7 @@ var People = class {
     }
     this.#changed();
   }
-  takePresence(presence) {
+  applyPresence(presence) {
     this.#presence.set(presence.user, presence);
     this.#changed();
   }
@@ -804,11 +804,11 @@ var People = class {
     this.#profiles.clear();
     this.#presence.clear();
   }
-  async #find() {
-    const wanted = [...this.#wanted];
-    this.#wanted.clear();
-    for (let start = 0; start < wanted.length; start += FOUND_MAX) {
-      const keys2 = wanted.slice(start, start + FOUND_MAX);
+  async #loadQueued() {
+    const queued = [...this.#queued];
+    this.#queued.clear();
+    for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
+      const keys2 = queued.slice(start, start + LOOKUP_MAX);
       const name = keys2.filter((key) => typeof key === "string");
       const id = keys2.filter((key) => typeof key === "number");
       try {
@@ -831,12 +831,12 @@ var People = class {
   }
 };
 
-// ../sdk/typescript/src/store.ts
+// ../sdk/typescript/src/util/store.ts
 var Store = class {
   #listeners = /* @__PURE__ */ new Set();
   /** Calls the listener after every change, until the returned function is called. */
   subscribe = (listener) => {
-    const entry = { tell: listener };
+    const entry = { callback: listener };
     this.#listeners.add(entry);
     return () => {
       this.#listeners.delete(entry);
@@ -848,29 +848,29 @@ var Store = class {
   }
   /** @internal */
   notify() {
-    for (const { tell } of [...this.#listeners]) {
-      guarded(tell);
+    for (const { callback } of [...this.#listeners]) {
+      runCallback(callback);
     }
   }
 };
-var Changes = class {
+var ChangeBatcher = class {
   #changed = /* @__PURE__ */ new Set();
-  #batches = 0;
+  #depth = 0;
   add(store) {
     this.#changed.add(store);
-    this.#tell();
+    this.#flush();
   }
   batch(work) {
-    this.#batches += 1;
+    this.#depth += 1;
     try {
       return work();
     } finally {
-      this.#batches -= 1;
-      this.#tell();
+      this.#depth -= 1;
+      this.#flush();
     }
   }
-  #tell() {
-    if (this.#batches > 0) {
+  #flush() {
+    if (this.#depth > 0) {
       return;
     }
     const changed = [...this.#changed];
@@ -880,7 +880,7 @@ var Changes = class {
     }
   }
 };
-function forgetUnwatched(stores, max) {
+function evictUnwatched(stores, max) {
   const newest = [...stores.keys()].at(-1);
   for (const [key, store] of stores) {
     if (stores.size <= max) {
@@ -891,7 +891,7 @@ function forgetUnwatched(stores, max) {
     }
   }
 }
-function guarded(call) {
+function runCallback(call) {
   try {
     call();
   } catch (error) {
@@ -901,47 +901,47 @@ function guarded(call) {
   }
 }
 
-// ../sdk/typescript/src/transfer.ts
-var PIECE_BYTES = 64 * 1024;
-function sending(content, progress) {
-  return (url, attempt2, moved) => {
+// ../sdk/typescript/src/client/transfer.ts
+var CHUNK_BYTES = 64 * 1024;
+function uploadTransfer(content, progress) {
+  return (url, attempt, moved) => {
     progress(0, content.size);
     const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
-    return send(url, attempt2, content, (bytes2) => {
+    return send(url, attempt, content, (bytes2) => {
       moved();
       progress(bytes2, content.size);
     });
   };
 }
-function receiving(progress) {
-  return async (url, attempt2, moved) => {
-    const response = await fetch(url, attempt2);
+function downloadTransfer(progress) {
+  return async (url, attempt, moved) => {
+    const response = await fetch(url, attempt);
     if (!response.ok || !response.body) {
       return response;
     }
     const total = Number(response.headers.get("content-length"));
     let bytes2 = 0;
     const counted = new TransformStream({
-      transform(piece, next) {
-        bytes2 += piece.length;
+      transform(chunk, next) {
+        bytes2 += chunk.length;
         moved();
         progress(bytes2, total);
-        next.enqueue(piece);
+        next.enqueue(chunk);
       }
     });
     return new Response(response.body.pipeThrough(counted), response);
   };
 }
-async function sendInBrowser(url, attempt2, content, sent2) {
+async function sendInBrowser(url, attempt, content, sent) {
   const request = new XMLHttpRequest();
-  request.open(attempt2.method, url);
-  for (const [name, value] of Object.entries(attempt2.headers)) {
+  request.open(attempt.method, url);
+  for (const [name, value] of Object.entries(attempt.headers)) {
     request.setRequestHeader(name, value);
   }
   request.upload.onprogress = ({ loaded }) => {
-    sent2(loaded);
+    sent(loaded);
   };
-  attempt2.signal.addEventListener("abort", () => {
+  attempt.signal.addEventListener("abort", () => {
     request.abort();
   });
   await new Promise((ended) => {
@@ -957,31 +957,31 @@ async function sendInBrowser(url, attempt2, content, sent2) {
   }
   return new Response(request.responseText, { status: request.status, statusText: request.statusText, headers });
 }
-function sendAsStream(url, attempt2, content, sent2) {
+function sendAsStream(url, attempt, content, sent) {
   let bytes2 = 0;
   const body = new ReadableStream({
     async pull(stream) {
-      if (bytes2 === content.size || attempt2.signal.aborted) {
+      if (bytes2 === content.size || attempt.signal.aborted) {
         stream.close();
         return;
       }
-      const piece = new Uint8Array(await content.slice(bytes2, bytes2 + PIECE_BYTES).arrayBuffer());
-      bytes2 += piece.length;
-      stream.enqueue(piece);
-      sent2(bytes2);
+      const chunk = new Uint8Array(await content.slice(bytes2, bytes2 + CHUNK_BYTES).arrayBuffer());
+      bytes2 += chunk.length;
+      stream.enqueue(chunk);
+      sent(bytes2);
     }
   });
-  const headers = { ...attempt2.headers, "content-length": String(content.size) };
+  const headers = { ...attempt.headers, "content-length": String(content.size) };
   const streamed = { duplex: "half", redirect: "error", window: null };
-  return fetch(url, { ...attempt2, ...streamed, headers, body });
+  return fetch(url, { ...attempt, ...streamed, headers, body });
 }
 
-// ../sdk/typescript/src/files.ts
+// ../sdk/typescript/src/client/files.ts
 var LINKS_MAX = 1e3;
-var LINK_KEPT = 0.8;
-var LINK_KEPT_MAX_MS = 3e5;
+var LINK_CACHE_FRACTION = 0.8;
+var LINK_CACHE_MAX_MS = 3e5;
 var SILENCE_MS = 1e4;
-var COPIED_BYTES_PER_MS = 5e3;
+var REPLICATED_BYTES_PER_MS = 5e3;
 var Files = class {
   #quorate;
   #links = /* @__PURE__ */ new Map();
@@ -999,44 +999,44 @@ var Files = class {
   async upload(content, options = {}) {
     const { name = content.name, signal } = options;
     await content.slice(0, 1).arrayBuffer();
-    const answer = await this.#quorate.transfer(
+    const response = await this.#quorate.transfer(
       "post",
       "/v1/files",
       { query: { name }, signal, headers: { "content-type": "application/octet-stream" } },
-      sending(content, progressOf(options)),
-      SILENCE_MS + Math.round(content.size / COPIED_BYTES_PER_MS)
+      uploadTransfer(content, progressOf(options)),
+      SILENCE_MS + Math.round(content.size / REPLICATED_BYTES_PER_MS)
     );
-    return JSON.parse(await answer.text());
+    return JSON.parse(await response.text());
   }
   /** Downloads the whole file into memory. To stream it, `fetch` its link. */
   async download(id, options = {}) {
     const { width, height, signal } = options;
     const input = { path: { file: id }, query: { width, height }, signal };
-    return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
+    return this.#quorate.transfer("get", "/v1/files/{file}", input, downloadTransfer(progressOf(options)), SILENCE_MS);
   }
   /**
    * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
    */
   async link(id, { width, height, fresh = false } = {}) {
-    const kept = this.#links.get(id);
-    const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());
-    const path = await (isGood ? kept : this.#ask(id)).path;
+    const cached = this.#links.get(id);
+    const isUsable = cached && (fresh ? cached.cachedUntil === Infinity : cached.cachedUntil > Date.now());
+    const path = await (isUsable ? cached : this.#requestLink(id)).path;
     const size = Object.entries({ width, height }).map(
       ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
     );
     return this.#quorate.node + path + size.join("");
   }
-  #ask(id) {
+  #requestLink(id) {
     const link = {
-      keptUntil: Infinity,
+      cachedUntil: Infinity,
       path: this.#quorate.post("/v1/files/{file}/link", { path: { file: id } }).then(
         ({ url, expires_at }) => {
           const now = Date.now();
-          link.keptUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_KEPT, LINK_KEPT_MAX_MS);
+          link.cachedUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_CACHE_FRACTION, LINK_CACHE_MAX_MS);
           return url;
         },
         (error) => {
-          link.keptUntil = 0;
+          link.cachedUntil = 0;
           throw error;
         }
       )
@@ -1052,11 +1052,11 @@ var Files = class {
 };
 function progressOf({ onProgress }) {
   return (bytes2, total) => {
-    guarded(() => onProgress?.(bytes2, total));
+    runCallback(() => onProgress?.(bytes2, total));
   };
 }
 
-// ../sdk/typescript/src/notifications.ts
+// ../sdk/typescript/src/client/notifications.ts
 var Notifications = class {
   #quorate;
   /** @internal */
@@ -1095,11 +1095,11 @@ function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
   return { endpoint, keys: { p256dh, auth } };
 }
 
-// ../sdk/typescript/src/position.ts
-function later(one, other) {
+// ../sdk/typescript/src/client/position.ts
+function laterPosition(one, other) {
   const [a4, b] = [one, other].map((position) => position.split(".").map(Number));
-  for (let place = 0; place < 3; place += 1) {
-    const difference = (a4?.[place] ?? 0) - (b?.[place] ?? 0);
+  for (let index = 0; index < 3; index += 1) {
+    const difference = (a4?.[index] ?? 0) - (b?.[index] ?? 0);
     if (difference !== 0) {
       return difference > 0 ? one : other;
     }
@@ -1107,13 +1107,13 @@ function later(one, other) {
   return other;
 }
 
-// ../sdk/typescript/src/random.ts
+// ../sdk/typescript/src/util/random.ts
 function randomId() {
   const bytes2 = crypto.getRandomValues(new Uint8Array(16));
   return Array.from(bytes2, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-// ../sdk/typescript/src/search.ts
+// ../sdk/typescript/src/client/search.ts
 async function search(quorate, q, options) {
   const { before, after, signal, ...rest } = options;
   return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
@@ -1122,11 +1122,11 @@ function timeOf(time) {
   return time instanceof Date ? time.toISOString() : time;
 }
 
-// ../sdk/typescript/src/transport.ts
+// ../sdk/typescript/src/client/transport.ts
 var GRACE_MS = 500;
 var REQUEST_TIMEOUT_MAX_MS = 6e4;
 var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
-var ABOUT_ONE_NODE = ["no_leader", "not_ready", "shutting_down"];
+var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
 var TRANSFERS_MAX = 5;
 var Transport = class {
   #nodes;
@@ -1136,19 +1136,19 @@ var Transport = class {
     this.#random = random2;
   }
   /** Sends the request, and returns the response's headers and its whole body as text. */
-  async call(request, times, signal) {
-    return this.#perform(request, times, signal, async (response) => ({
+  async call(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, async (response) => ({
       headers: response.headers,
       text: await response.text()
     }));
   }
   /** Like `call`, but returns the body as a `Blob`. */
-  async blob(request, times, signal) {
-    return this.#perform(request, times, signal, (response) => response.blob());
+  async blob(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, (response) => response.blob());
   }
   /** Opens a streaming response. The time limits apply only until its headers arrive. */
-  async open(request, times, signal) {
-    return this.#perform(request, times, signal, (response, abort, node) => {
+  async open(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, (response, abort, node) => {
       if (!response.body) {
         throw new TypeError("this runtime cannot read the body of an answer as a stream");
       }
@@ -1163,7 +1163,7 @@ var Transport = class {
       return { chunks: response.body.getReader(), close: close2, lost };
     });
   }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, take) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -1187,27 +1187,27 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
-      const answerMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
-      const budgetMs = Math.min(answerMs + pollMs, leftMs);
-      const nodeMs = nodeTimeMs(answerMs);
+      const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(responseMs + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
+      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, read, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
         deadline += movedAt - began;
       }
-      if ("answer" in outcome) {
-        this.#nodes.served(node);
-        return outcome.answer;
+      if ("result" in outcome) {
+        this.#nodes.succeeded(node);
+        return outcome.result;
       }
       if ("refused" in outcome) {
-        this.#nodes.served(node);
-        throw settled(request, outcome.refused, uncertain);
+        this.#nodes.succeeded(node);
+        throw refusalError(request, outcome.refused, uncertain);
       }
-      const { problem, retryAfterMs } = outcome.again;
-      uncertain ||= outcome.again.uncertain;
+      const { problem, retryAfterMs } = outcome.retry;
+      uncertain ||= outcome.retry.uncertain;
       if (problem.code !== void 0 || last.code === void 0) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
       }
@@ -1215,13 +1215,13 @@ var Transport = class {
         throw new QuorateError({ ...last, outcome: "unknown" });
       }
       if (problem.code === "rate_limited") {
-        pauseMs = Math.max(retryAfterMs, pauseAfter(throttled++, this.#random()));
+        pauseMs = Math.max(retryAfterMs, backoffMs(throttled++, this.#random()));
       } else {
         this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
       }
     }
   }
-  async #attempt(node, request, budgetMs, nodeMs, signal, take, moved) {
+  async #attempt(node, request, budgetMs, nodeMs, signal, read, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -1229,7 +1229,7 @@ var Transport = class {
     };
     signal?.addEventListener("abort", stop, { once: true });
     let timer = setTimeout(stop, budgetMs);
-    const goOn = () => {
+    const restartTimer = () => {
       if (!abort.signal.aborted) {
         clearTimeout(timer);
         timer = setTimeout(stop, budgetMs);
@@ -1238,7 +1238,7 @@ var Transport = class {
     };
     try {
       const url = node.url + request.path;
-      const attempt2 = {
+      const attempt = {
         method: request.method,
         headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
         body: request.body ?? null,
@@ -1246,21 +1246,21 @@ var Transport = class {
         credentials: "omit",
         signal: abort.signal
       };
-      const response = await (request.transfer ? request.transfer(url, attempt2, goOn) : fetch(url, attempt2));
+      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
       if (response.ok) {
-        return { answer: await take(response, stop, node) };
+        return { result: await read(response, stop, node) };
       }
       const problem = await problemOf(response);
       const { status } = response;
       if (status < 500 && status !== 408 && status !== 429 || status === 507) {
         return { refused: problem };
       }
-      const retryAfterMs = ABOUT_ONE_NODE.includes(problem.code) ? 0 : retryAfter(response.headers);
-      return { again: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
+      const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
+      return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
     } catch (error) {
       signal?.throwIfAborted();
       const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
-      return { again: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
+      return { retry: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
       if (request.transfer) {
         stop();
@@ -1274,10 +1274,10 @@ function nodeTimeMs(budgetMs) {
   const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
   return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
 }
-function settled(request, problem, uncertain) {
+function refusalError(request, problem, uncertain) {
   const isKeyed = "idempotency-key" in request.headers;
-  const isOpen = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
-  return new QuorateError(isOpen ? { ...problem, outcome: "unknown" } : problem);
+  const isUnknown = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
+  return new QuorateError(isUnknown ? { ...problem, outcome: "unknown" } : problem);
 }
 async function problemOf(response) {
   const text = await response.text();
@@ -1313,10 +1313,10 @@ function describe(error) {
   return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
 }
 
-// ../sdk/typescript/src/quorate.ts
+// ../sdk/typescript/src/client/quorate.ts
 var STORAGE_KEY = "quorate.session";
-var PROLONG_AFTER = 0.8;
-var PROLONG_PAUSE_MIN_MS = 1e3;
+var EXTEND_AFTER = 0.8;
+var EXTEND_PAUSE_MIN_MS = 1e3;
 var TIMER_MAX_MS = 2 ** 31 - 1;
 var WITHOUT_KEY = [
   "/v1/files/{file}/link",
@@ -1332,7 +1332,7 @@ var Quorate = class extends Store {
   files = new Files(this);
   notifications = new Notifications(this);
   #options;
-  #times;
+  #timeouts;
   #nodes;
   #transport;
   /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
@@ -1341,16 +1341,16 @@ var Quorate = class extends Store {
   /** True from `signOut()` until the next sign-in or `resume()`. */
   #isSignedOut = false;
   #renewal;
-  #prolonging;
+  #extendTimer;
   /** The position of this client's newest write. */
-  #written = "";
+  #lastWritePosition = "";
   constructor(options = {}) {
     super();
     const page = globalThis;
     const { nodes = page.location ? [page.location.origin] : [], random: random2 = Math.random } = options;
     this.#options = options;
     this.#storage = options.getJwt ? void 0 : options.storage;
-    this.#times = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
+    this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
     this.#nodes = new Nodes(nodes, random2());
     this.#transport = new Transport(this.#nodes, random2);
   }
@@ -1368,9 +1368,9 @@ var Quorate = class extends Store {
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     this.#isSignedOut = false;
-    this.#session ??= await this.#stored();
+    this.#session ??= await this.#loadSession();
     if (this.#session) {
-      this.#prolongInTime();
+      this.#scheduleExtension();
       this.notify();
     } else if (this.#options.getJwt && !this.isSignedIn) {
       await this.#signIn({ jwt: await this.#options.getJwt() });
@@ -1424,12 +1424,14 @@ var Quorate = class extends Store {
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method, path, input, transfer, moreMs) {
     const request = { ...this.#request(method, path, input, void 0), transfer };
-    const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
-    return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
+    const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
+    return this.#withSession((token) => this.#transport.blob(withToken(request, token), timeouts, input.signal));
   }
   /** @internal Opens a streaming response. */
   openStream(path, signal) {
-    return this.#signedIn((token) => this.#transport.open(this.#request("get", path, {}, token), this.#times, signal));
+    return this.#withSession(
+      (token) => this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal)
+    );
   }
   async #signIn(credentials) {
     const text = await this.#send(this.#request("post", "/v1/sessions", { body: credentials }, void 0));
@@ -1445,15 +1447,15 @@ var Quorate = class extends Store {
   async #call(method, path, [input = {}]) {
     const request = this.#request(method, path, input, void 0);
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
-    const { deadlineMs = this.#times.deadlineMs + waitMs, attemptMaxMs } = input;
-    const times = { ...this.#times, waitMs, deadlineMs, attemptMaxMs };
-    const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
+    const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
+    const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
+    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input.signal));
     return text === "" ? void 0 : JSON.parse(text);
   }
-  async #send(request, times = this.#times, signal) {
-    const { headers, text } = await this.#transport.call(request, times, signal);
+  async #send(request, timeouts = this.#timeouts, signal) {
+    const { headers, text } = await this.#transport.call(request, timeouts, signal);
     if (request.method !== "GET") {
-      this.#written = later(this.#written, headers.get("x-quorate-position") ?? "");
+      this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
     }
     return text;
   }
@@ -1465,8 +1467,8 @@ var Quorate = class extends Store {
       headers["content-type"] = "application/json";
     }
     if (method === "get") {
-      if (query?.level === "local" && this.#written !== "") {
-        headers["x-quorate-min-position"] = this.#written;
+      if (query?.level === "local" && this.#lastWritePosition !== "") {
+        headers["x-quorate-min-position"] = this.#lastWritePosition;
       }
     } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
@@ -1484,14 +1486,14 @@ var Quorate = class extends Store {
     return withToken(request, token);
   }
   /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
-  async #signedIn(call) {
+  async #withSession(call) {
     const session = this.#session;
     const token = session?.token ?? this.#options.token;
     try {
       return await call(token);
     } catch (error) {
-      const isSamePerson = () => !session || this.#session?.user === session.user;
-      if (!hasCode(error, "unauthenticated") || !await this.#hasSession(token) || !isSamePerson()) {
+      const isSameUser = () => !session || this.#session?.user === session.user;
+      if (!hasCode(error, "unauthenticated") || !await this.#hasSession(token) || !isSameUser()) {
         throw error;
       }
       return call(this.#session?.token);
@@ -1525,16 +1527,16 @@ var Quorate = class extends Store {
     await this.#signIn({ jwt: await this.#options.getJwt() });
     return this.isSignedIn;
   }
-  async #stored() {
+  async #loadSession() {
     return parseSession(await this.#storage?.getItem(STORAGE_KEY) ?? null);
   }
   async #setSession(session) {
     const before = this.#session;
     this.#session = session;
-    this.#prolongInTime();
+    this.#scheduleExtension();
     if (session) {
       await this.#storage?.setItem(STORAGE_KEY, JSON.stringify(session));
-    } else if ((await this.#stored())?.token === before?.token) {
+    } else if ((await this.#loadSession())?.token === before?.token) {
       await this.#storage?.removeItem(STORAGE_KEY);
     }
     this.notify();
@@ -1543,37 +1545,37 @@ var Quorate = class extends Store {
    * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
    * wrong. If that fails, the next 401 renews the session.
    */
-  #prolongInTime() {
-    clearTimeout(this.#prolonging);
+  #scheduleExtension() {
+    clearTimeout(this.#extendTimer);
     const { getJwt } = this.#options;
     const session = this.#session;
     if (!getJwt || !session) {
       return;
     }
-    const prolong = async () => {
+    const extend = async () => {
       const body = { jwt: await getJwt() };
       const text = await this.#send(this.#request("post", "/v1/sessions", { body }, session.token));
       if (this.#session === session) {
         await this.#setSession({ ...session, ...JSON.parse(text) });
       }
     };
-    const plan = async () => {
+    const schedule = async () => {
       const { sessions } = await this.get("/v1/sessions");
-      const current = sessions.find((one) => one.current);
-      if (current && this.#session === session) {
-        const waitMs = Math.max(current.expires_in_ms * PROLONG_AFTER, PROLONG_PAUSE_MIN_MS);
-        this.#prolonging = setTimeout(
+      const current2 = sessions.find((one) => one.current);
+      if (current2 && this.#session === session) {
+        const waitMs = Math.max(current2.expires_in_ms * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS);
+        this.#extendTimer = setTimeout(
           () => {
-            prolong().catch(() => {
-              this.#prolongInTime();
+            extend().catch(() => {
+              this.#scheduleExtension();
             });
           },
           Math.min(waitMs, TIMER_MAX_MS)
         );
-        this.#prolonging.unref?.();
+        this.#extendTimer.unref?.();
       }
     };
-    plan().catch(() => void 0);
+    schedule().catch(() => void 0);
   }
 };
 function withToken(request, token) {
@@ -1591,8 +1593,8 @@ function parseSession(text) {
   }
 }
 
-// ../sdk/typescript/src/message.ts
-function stored(message, me) {
+// ../sdk/typescript/src/chat/message.ts
+function toStored(message, me) {
   const isMine = message.sender_id === me.id && message.client_id !== void 0;
   return {
     ...message,
@@ -1605,17 +1607,17 @@ function stored(message, me) {
 function keyOf(clientId) {
   return `client ${clientId}`;
 }
-function edited(message, { rev, text, edited_at, mentions }) {
+function applyEdit(message, { rev, text, edited_at, mentions }) {
   if (rev <= message.rev || message.redacted_at !== void 0) {
     return message;
   }
   return { ...message, rev, text, edited_at, mentions };
 }
-function redacted(message, { rev, redacted_at }) {
-  const gone = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
-  return { ...message, ...gone, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
+function applyRedaction(message, { rev, redacted_at }) {
+  const cleared = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
+  return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
 }
-function reacted(message, event, me) {
+function applyReaction(message, event, me) {
   const { key, count, user, removed = false } = event;
   const before = message.reactions.find((reaction2) => reaction2.key === key);
   const mine = user === me.user ? !removed : before?.mine ?? false;
@@ -1629,24 +1631,24 @@ function reacted(message, event, me) {
     reactions: before ? message.reactions.map((one) => one === before ? reaction : one) : [...others, reaction]
   };
 }
-function answered(message, answer) {
-  const isNew = answer.seq > (message.last_reply ?? 0);
-  return isNew ? { ...message, replies: message.replies + 1, last_reply: answer.seq } : message;
+function applyReply(message, reply) {
+  const isNew = reply.seq > (message.last_reply ?? 0);
+  return isNew ? { ...message, replies: message.replies + 1, last_reply: reply.seq } : message;
 }
 
-// ../sdk/typescript/src/outbox.ts
+// ../sdk/typescript/src/chat/outbox.ts
 var WAITING_MAX = 1e3;
 var Outbox = class {
   #room;
-  #settled = /* @__PURE__ */ new Map();
+  #resolvers = /* @__PURE__ */ new Map();
   #messages = [];
   #isSending = false;
-  #isOver = false;
+  #isClosed = false;
   constructor(room) {
     this.#room = room;
   }
   /** Returns the outbox's messages that are not in `arrived`. */
-  besides(arrived) {
+  excluding(arrived) {
     if (this.#messages.length === 0) {
       return this.#messages;
     }
@@ -1679,27 +1681,27 @@ var Outbox = class {
         this.#remove(client_id, "failed");
       }
     };
-    const settled2 = new Promise((resolve) => {
-      this.#settled.set(client_id, resolve);
+    const settled = new Promise((resolve) => {
+      this.#resolvers.set(client_id, resolve);
     });
     this.#set([...this.#messages, pending]);
     void this.send();
-    return settled2;
+    return settled;
   }
   /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
   arrived(message) {
     if (message.client_id !== void 0 && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
-      this.#settle(message.client_id, stored(message, this.#room.me()));
+      this.#settle(message.client_id, toStored(message, this.#room.me()));
     }
   }
   /** Drops the sent messages up to this seq, because the feed will not deliver them. */
-  forgetSent(lastSeq) {
+  dropSent(lastSeq) {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
   /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
   end() {
-    this.#isOver = true;
+    this.#isClosed = true;
     const waiting = this.#messages.find((one) => one.state === "pending");
     if (waiting) {
       this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
@@ -1707,10 +1709,10 @@ var Outbox = class {
   }
   /** Sends the pending messages in order, including those that failed because no node was reachable. */
   async send() {
-    if (this.#messages.some(hasFoundNoNode)) {
-      this.#set(this.#messages.map((one) => hasFoundNoNode(one) ? again(one) : one));
+    if (this.#messages.some(failedUnreachable)) {
+      this.#set(this.#messages.map((one) => failedUnreachable(one) ? toPending(one) : one));
     }
-    if (this.#isOver) {
+    if (this.#isClosed) {
       this.end();
     }
     if (this.#isSending) {
@@ -1721,13 +1723,13 @@ var Outbox = class {
     for (let next = this.#messages.find(isPending); next?.state === "pending"; next = this.#messages.find(isPending)) {
       const { client_id } = next;
       try {
-        const sent2 = this.#stored(next, await this.#room.post(bodyOf(next)));
-        if (sent2.seq > this.#room.lastSeq()) {
-          this.#replace(client_id, () => sent2);
+        const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
+        if (sent.seq > this.#room.lastSeq()) {
+          this.#replace(client_id, () => sent);
         } else {
           this.#remove(client_id);
         }
-        this.#settle(client_id, sent2);
+        this.#settle(client_id, sent);
       } catch (error) {
         this.#failed(next, error instanceof QuorateError ? error : new QuorateError({ detail: String(error) }));
       }
@@ -1754,21 +1756,21 @@ var Outbox = class {
     const message = this.#messages.find((one) => one.client_id === clientId);
     if (message?.state === "failed") {
       if (isRefusal(message.error)) {
-        this.#set([...this.#messages.filter((one) => one !== message), again(message)]);
+        this.#set([...this.#messages.filter((one) => one !== message), toPending(message)]);
       }
       void this.send();
     }
   }
-  #stored(message, sent2) {
-    const { status: _3, ...known2 } = sent2;
-    return stored(
-      { kind: "text", ...bodyOf(message), files: message.files, ...known2, sender_id: this.#room.me().id },
+  #toStored(message, sent) {
+    const { status: _3, ...known } = sent;
+    return toStored(
+      { kind: "text", ...bodyOf(message), files: message.files, ...known, sender_id: this.#room.me().id },
       this.#room.me()
     );
   }
   #settle(clientId, message) {
-    this.#settled.get(clientId)?.(message);
-    this.#settled.delete(clientId);
+    this.#resolvers.get(clientId)?.(message);
+    this.#resolvers.delete(clientId);
   }
   #replace(clientId, change) {
     this.#set(this.#messages.map((one) => one.client_id === clientId ? change(one) : one));
@@ -1786,10 +1788,10 @@ var Outbox = class {
     this.#room.changed();
   }
 };
-function hasFoundNoNode(message) {
+function failedUnreachable(message) {
   return message.state === "failed" && !isRefusal(message.error);
 }
-function again(message) {
+function toPending(message) {
   const { error: _3, ...rest } = message;
   return { ...rest, state: "pending" };
 }
@@ -1798,17 +1800,17 @@ function bodyOf(message) {
   return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
 }
 
-// ../sdk/typescript/src/receipts.ts
+// ../sdk/typescript/src/chat/receipts.ts
 var Receipts = class {
   #quorate;
   #path;
   #changed;
   #all = /* @__PURE__ */ new Map();
   /** The seq up to which the user has read. */
-  #toTell = 0;
+  #localRead = 0;
   /** The read position that the cluster has confirmed. */
-  #told = 0;
-  #isTelling = false;
+  #confirmedRead = 0;
+  #isFlushing = false;
   isLoaded = false;
   constructor(quorate, room, changed) {
     this.#quorate = quorate;
@@ -1826,58 +1828,58 @@ var Receipts = class {
     });
     this.isLoaded = true;
     for (const receipt of receipts) {
-      this.take(receipt);
+      this.apply(receipt);
     }
   }
   /** Applies a receipt. Receipts only move forward, so their order does not matter. */
-  take({ user, delivered, read }) {
+  apply({ user, delivered, read }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
     if (delivered > before.delivered || read > before.read) {
-      const reading = { delivered: Math.max(delivered, before.delivered), read: Math.max(read, before.read) };
-      this.#all = new Map(this.#all).set(user, reading);
+      const merged = { delivered: Math.max(delivered, before.delivered), read: Math.max(read, before.read) };
+      this.#all = new Map(this.#all).set(user, merged);
       this.#changed();
     }
   }
   /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
   sent({ sender, seq, thread, kind }) {
     if (this.isLoaded && thread === void 0 && kind !== "system") {
-      this.take({ user: sender, delivered: seq, read: seq });
+      this.apply({ user: sender, delivered: seq, read: seq });
     }
   }
   /** Returns whether the event predates the user's latest read position. */
   isOutdated(event) {
-    return event.read < this.#toTell;
+    return event.read < this.#localRead;
   }
   markRead(seq) {
-    this.#toTell = Math.max(this.#toTell, seq);
-    void this.tell();
+    this.#localRead = Math.max(this.#localRead, seq);
+    void this.flush();
   }
   end() {
-    this.#toTell = this.#told;
+    this.#localRead = this.#confirmedRead;
   }
   /** Sends the user's read position if it has advanced. After a failure, it is sent again when the feed reconnects. */
-  async tell() {
-    if (this.#isTelling) {
+  async flush() {
+    if (this.#isFlushing) {
       return;
     }
-    this.#isTelling = true;
+    this.#isFlushing = true;
     try {
-      while (this.#told < this.#toTell) {
-        const read = this.#toTell;
+      while (this.#confirmedRead < this.#localRead) {
+        const read = this.#localRead;
         await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read } });
-        this.#told = read;
+        this.#confirmedRead = read;
       }
     } catch (error) {
       if (isRefusal(error)) {
-        this.#toTell = this.#told;
+        this.#localRead = this.#confirmedRead;
       }
     } finally {
-      this.#isTelling = false;
+      this.#isFlushing = false;
     }
   }
 };
 
-// ../sdk/typescript/src/summary.ts
+// ../sdk/typescript/src/chat/summary.ts
 var MENTIONS_MAX = 100;
 function withMessage(summary, message, me) {
   const before = summary.last_message;
@@ -1913,11 +1915,14 @@ function withEdit(summary, event) {
   if (last?.seq !== event.data.seq) {
     return summary;
   }
-  return { ...summary, last_message: event.event === "edit" ? edited(last, event.data) : redacted(last, event.data) };
+  return {
+    ...summary,
+    last_message: event.event === "edit" ? applyEdit(last, event.data) : applyRedaction(last, event.data)
+  };
 }
 
-// ../sdk/typescript/src/timeline.ts
-var MEANWHILE_MAX = 1e3;
+// ../sdk/typescript/src/chat/timeline.ts
+var BUFFERED_EVENTS_MAX = 1e3;
 var Timeline = class {
   #me;
   #max;
@@ -1925,7 +1930,7 @@ var Timeline = class {
   #messages = [];
   #loading;
   /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
-  #meanwhile = [];
+  #buffered = [];
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
@@ -1941,7 +1946,7 @@ var Timeline = class {
   get isLoading() {
     return this.#loading !== void 0;
   }
-  forget() {
+  unload() {
     this.#messages = [];
     this.isLoaded = this.hasOlder = this.hasNewer = false;
     this.#changed();
@@ -1951,31 +1956,31 @@ var Timeline = class {
     this.hasNewer = this.isLoaded;
     this.#changed();
   }
-  /** Loads one page at a time. `what` identifies the page, so that concurrent calls for it share one request. */
-  async load(what, join, ask) {
+  /** Loads one page at a time. `pageKey` identifies the page, so that concurrent calls for it share one request. */
+  async load(pageKey, join, fetchPage) {
     while (this.#loading) {
-      const { what: other, done: done2 } = this.#loading;
-      if (other === what) {
+      const { pageKey: other, done: done2 } = this.#loading;
+      if (other === pageKey) {
         return done2;
       }
       await done2.catch(() => void 0);
     }
-    const done = this.#load(join, ask).finally(() => {
+    const done = this.#load(join, fetchPage).finally(() => {
       this.#loading = void 0;
-      this.#meanwhile = [];
+      this.#buffered = [];
       this.#changed();
     });
-    this.#loading = { what, done };
+    this.#loading = { pageKey, done };
     this.#changed();
     return done;
   }
-  async #load(join, ask) {
+  async #load(join, fetchPage) {
     let page;
     do {
-      this.#meanwhile = [];
-      page = await ask();
-    } while (this.#meanwhile.length > MEANWHILE_MAX);
-    const messages = page.messages.map((message) => stored(message, this.#me()));
+      this.#buffered = [];
+      page = await fetchPage();
+    } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
+    const messages = page.messages.map((message) => toStored(message, this.#me()));
     const [first, last] = [this.#messages[0]?.seq ?? Infinity, this.#messages.at(-1)?.seq ?? 0];
     if (join === "before") {
       const all = [...messages.filter(({ seq }) => seq < first), ...this.#messages];
@@ -1992,38 +1997,38 @@ var Timeline = class {
       this.hasOlder = page.hasOlder;
       this.hasNewer = page.hasNewer;
     }
-    for (const event of this.#meanwhile) {
-      this.#fold(event);
+    for (const event of this.#buffered) {
+      this.#applyEvent(event);
     }
   }
-  take(event) {
-    if (this.#loading && this.#meanwhile.length <= MEANWHILE_MAX) {
-      this.#meanwhile.push(event);
+  apply(event) {
+    if (this.#loading && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
+      this.#buffered.push(event);
     }
     const before = this.#messages;
-    this.#fold(event);
+    this.#applyEvent(event);
     if (this.#messages !== before) {
       this.#changed();
     }
   }
-  #fold(event) {
+  #applyEvent(event) {
     switch (event.event) {
       case "message":
-        this.#add(stored(event.data, this.#me()));
+        this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-        this.#replace(event.data.seq, (message) => edited(message, event.data));
+        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
         break;
       case "redact":
-        this.#replace(event.data.seq, (message) => ({ ...redacted(message, event.data), reactions: [] }));
+        this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
         break;
       case "reaction":
-        this.#replace(event.data.seq, (message) => reacted(message, event.data, this.#me()));
+        this.#replace(event.data.seq, (message) => applyReaction(message, event.data, this.#me()));
     }
   }
   #add(message) {
     if (message.thread !== void 0) {
-      this.#replace(message.thread, (root) => answered(root, message));
+      this.#replace(message.thread, (root) => applyReply(root, message));
     }
     if (message.seq <= (this.#messages.at(-1)?.seq ?? 0)) {
       return;
@@ -2049,7 +2054,7 @@ var Timeline = class {
   }
 };
 
-// ../sdk/typescript/src/thread.ts
+// ../sdk/typescript/src/chat/thread.ts
 var PAGE = 100;
 var Thread = class extends Store {
   /** The seq of the message that started the thread. */
@@ -2085,7 +2090,7 @@ var Thread = class extends Store {
   /** The loaded replies, oldest first, followed by those that are still being sent. */
   get messages() {
     const { messages } = this.#timeline;
-    this.#messages ??= [...messages, ...this.#outbox.besides(messages)].filter(({ thread }) => thread === this.seq);
+    this.#messages ??= [...messages, ...this.#outbox.excluding(messages)].filter(({ thread }) => thread === this.seq);
     return this.#messages;
   }
   get unread() {
@@ -2108,10 +2113,10 @@ var Thread = class extends Store {
   }
   /** Sends a reply to this thread, like `Room.send`. */
   async send(message) {
-    const answer = typeof message === "string" ? { text: message } : message;
-    const sent2 = this.#outbox.add({ ...answer, thread: this.seq });
+    const reply = typeof message === "string" ? { text: message } : message;
+    const sent = this.#outbox.add({ ...reply, thread: this.seq });
     this.#loadRest().catch(() => void 0);
-    return sent2;
+    return sent;
   }
   /** Marks all replies as read. */
   async markRead() {
@@ -2132,19 +2137,19 @@ var Thread = class extends Store {
     this.#context.changes.add(this);
   }
   /** @internal */
-  take(event) {
+  apply(event) {
     if (event.event === "message") {
       const { seq, thread, sender_id } = event.data;
       if (thread === this.seq && seq > this.#lastSeq) {
         this.#lastSeq = seq;
         this.#unread = sender_id === this.#context.me().id ? 0 : this.#unread + 1;
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         this.pendingChanged();
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
-      this.#timeline.take(event);
+      this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
-        this.#root = event.event === "edit" ? edited(this.#root, event.data) : redacted(this.#root, event.data);
+        this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
     }
@@ -2154,8 +2159,8 @@ var Thread = class extends Store {
       await this.loadNewer();
     }
   }
-  async #load(what, join, cursor) {
-    await this.#timeline.load(what, join, async () => {
+  async #load(pageKey, join, cursor) {
+    await this.#timeline.load(pageKey, join, async () => {
       const page = await this.#page(cursor);
       this.#root = page.message;
       this.#unread = page.unread;
@@ -2179,10 +2184,10 @@ var Thread = class extends Store {
   }
 };
 
-// ../sdk/typescript/src/typing.ts
-var FORGOTTEN_AFTER_MS = 6e3;
-var SAID_EVERY_MS = 3e3;
-var Typists = class {
+// ../sdk/typescript/src/chat/typing.ts
+var EXPIRES_AFTER_MS = 6e3;
+var REPORT_INTERVAL_MS = 3e3;
+var TypingUsers = class {
   #changed;
   #timers = /* @__PURE__ */ new Map();
   names = [];
@@ -2194,10 +2199,10 @@ var Typists = class {
     clearTimeout(this.#timers.get(user));
     this.#timers.delete(user);
     if (isTyping) {
-      const forget = () => {
+      const expire = () => {
         this.set(user, false);
       };
-      this.#timers.set(user, setTimeout(forget, FORGOTTEN_AFTER_MS));
+      this.#timers.set(user, setTimeout(expire, EXPIRES_AFTER_MS));
     }
     if (isTyping !== wasTyping) {
       this.names = [...this.#timers.keys()];
@@ -2210,28 +2215,28 @@ var Typists = class {
     }
   }
 };
-var OwnTyping = class {
-  #say;
+var TypingReporter = class {
+  #report;
   /** When typing was last reported. `undefined` if the user is not shown as typing. */
-  #saidAt;
-  constructor(say2) {
-    this.#say = say2;
+  #reportedAt;
+  constructor(report) {
+    this.#report = report;
   }
   set(isTyping) {
     const now = performance.now();
-    const isDue = isTyping ? now - (this.#saidAt ?? -Infinity) >= SAID_EVERY_MS : this.#saidAt !== void 0;
+    const isDue = isTyping ? now - (this.#reportedAt ?? -Infinity) >= REPORT_INTERVAL_MS : this.#reportedAt !== void 0;
     if (isDue) {
-      this.#saidAt = isTyping ? now : void 0;
-      this.#say(isTyping).catch(() => void 0);
+      this.#reportedAt = isTyping ? now : void 0;
+      this.#report(isTyping).catch(() => void 0);
     }
   }
   /** Resets the state without a request, because sending a message clears the indicator. */
   sent() {
-    this.#saidAt = void 0;
+    this.#reportedAt = void 0;
   }
 };
 
-// ../sdk/typescript/src/room.ts
+// ../sdk/typescript/src/chat/room.ts
 var PAGE2 = 50;
 var THREADS_MAX = 20;
 var Room = class extends Store {
@@ -2239,16 +2244,16 @@ var Room = class extends Store {
   #context;
   #timeline;
   #outbox;
-  #typists;
+  #typingUsers;
   #typing;
   #receipts;
   #threads = /* @__PURE__ */ new Map();
   #summary;
   #messages;
   #pins;
-  #pinsAsked = 0;
+  #pinsRequestId = 0;
   #peer;
-  #isPeerAsked = false;
+  #isPeerRequested = false;
   /** @internal */
   constructor(context, summary) {
     super();
@@ -2274,8 +2279,8 @@ var Room = class extends Store {
         }
       }
     });
-    this.#typists = new Typists(changed);
-    this.#typing = new OwnTyping((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
+    this.#typingUsers = new TypingUsers(changed);
+    this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
   }
   /** The room as the overview shows it, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
@@ -2299,7 +2304,7 @@ var Room = class extends Store {
    */
   get messages() {
     const { messages, hasNewer } = this.#timeline;
-    this.#messages ??= [...messages, ...hasNewer ? [] : this.#outbox.besides(messages)].filter(
+    this.#messages ??= [...messages, ...hasNewer ? [] : this.#outbox.excluding(messages)].filter(
       ({ thread }) => thread === void 0
     );
     return this.#messages;
@@ -2317,7 +2322,7 @@ var Room = class extends Store {
   }
   /** The other users who are typing. */
   get typing() {
-    return this.#typists.names;
+    return this.#typingUsers.names;
   }
   /** How far each member has read, after `loadReceipts()`. */
   get receipts() {
@@ -2332,8 +2337,8 @@ var Room = class extends Store {
    * arrives.
    */
   get peer() {
-    if (this.#summary.kind === "direct" && !this.#isPeerAsked) {
-      this.#isPeerAsked = true;
+    if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
+      this.#isPeerRequested = true;
       void this.#findPeer();
     }
     return this.#peer;
@@ -2360,11 +2365,11 @@ var Room = class extends Store {
    */
   async send(message) {
     this.#typing.sent();
-    const sent2 = this.#outbox.add(typeof message === "string" ? { text: message } : message);
+    const sent = this.#outbox.add(typeof message === "string" ? { text: message } : message);
     if (this.#timeline.hasNewer) {
       this.load().catch(() => void 0);
     }
-    return sent2;
+    return sent;
   }
   /**
    * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
@@ -2408,10 +2413,10 @@ var Room = class extends Store {
     await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
   }
   async loadPins() {
-    this.#pinsAsked += 1;
-    const asked = this.#pinsAsked;
+    this.#pinsRequestId += 1;
+    const requestId = this.#pinsRequestId;
     const { pins } = await this.#context.quorate.get("/v1/rooms/{room}/pins", { path: { room: this.name } });
-    if (asked === this.#pinsAsked) {
+    if (requestId === this.#pinsRequestId) {
       this.#pins = pins;
       this.#context.changes.add(this);
     }
@@ -2432,7 +2437,7 @@ var Room = class extends Store {
     const thread = this.#threads.get(seq) ?? new Thread(this.#context, this.name, this.#outbox, seq);
     this.#threads.delete(seq);
     this.#threads.set(seq, thread);
-    forgetUnwatched(this.#threads, THREADS_MAX);
+    evictUnwatched(this.#threads, THREADS_MAX);
     return thread;
   }
   /** @internal */
@@ -2440,31 +2445,31 @@ var Room = class extends Store {
     return this.#timeline.isLoaded;
   }
   /** @internal */
-  forgetMessages() {
-    this.#timeline.forget();
-    forgetUnwatched(this.#threads, 0);
+  unloadMessages() {
+    this.#timeline.unload();
+    evictUnwatched(this.#threads, 0);
   }
   /** @internal Resends unsent messages and receipts after the feed has connected. */
   connected() {
     void this.#outbox.send();
-    void this.#receipts.tell();
+    void this.#receipts.flush();
   }
   /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
-  async renew(summary) {
+  async reload(summary) {
     this.#setSummary(summary);
-    this.#outbox.forgetSent(summary.last_seq);
-    const again2 = [...this.#threads.values()].filter((thread) => thread.isLoaded).map((thread) => thread.load());
+    this.#outbox.dropSent(summary.last_seq);
+    const reloads = [...this.#threads.values()].filter((thread) => thread.isLoaded).map((thread) => thread.load());
     if (this.hasMessages) {
       this.#timeline.detach();
-      again2.push(this.load());
+      reloads.push(this.load());
     }
     if (this.#pins) {
-      again2.push(this.loadPins());
+      reloads.push(this.loadPins());
     }
     if (this.#receipts.isLoaded) {
-      again2.push(this.loadReceipts());
+      reloads.push(this.loadReceipts());
     }
-    await Promise.allSettled(again2);
+    await Promise.allSettled(reloads);
   }
   /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
   refresh(summary) {
@@ -2476,29 +2481,29 @@ var Room = class extends Store {
   end() {
     this.#outbox.end();
     this.#receipts.end();
-    this.#typists.clear();
+    this.#typingUsers.clear();
   }
   /** @internal Applies a feed event for this room. */
-  take(event) {
+  apply(event) {
     const me = this.#context.me();
     switch (event.event) {
       case "message":
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         this.#outbox.arrived(event.data);
-        this.#typists.set(event.data.sender, false);
+        this.#typingUsers.set(event.data.sender, false);
         this.#receipts.sent(event.data);
         this.#setSummary(withMessage(this.#summary, event.data, me));
         break;
       case "edit":
       case "redact":
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
       case "reaction":
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         break;
       case "pin":
-        if (this.#pinsAsked > 0) {
+        if (this.#pinsRequestId > 0) {
           this.loadPins().catch(() => void 0);
         }
         break;
@@ -2516,20 +2521,20 @@ var Room = class extends Store {
         }
         break;
       case "receipt":
-        this.#receipts.take(event.data);
+        this.#receipts.apply(event.data);
         break;
       case "typing":
         if (event.data.user !== me.user) {
-          this.#typists.set(event.data.user, event.data.typing);
+          this.#typingUsers.set(event.data.user, event.data.typing);
         }
     }
     for (const thread of this.#threads.values()) {
-      thread.take(event);
+      thread.apply(event);
     }
   }
-  async #load(what, join, start) {
-    this.#context.loads(this);
-    await this.#timeline.load(what, join, async () => {
+  async #load(pageKey, join, start) {
+    this.#context.loadStarted(this);
+    await this.#timeline.load(pageKey, join, async () => {
       const { messages, more_before, more_after } = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
         path: { room: this.name },
         query: { ...start, limit: PAGE2, with: "reactions,replies" }
@@ -2547,7 +2552,7 @@ var Room = class extends Store {
       this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
       this.#setSummary({ ...this.#summary });
     } catch {
-      this.#isPeerAsked = false;
+      this.#isPeerRequested = false;
     }
   }
   #setSummary(summary) {
@@ -2559,8 +2564,8 @@ var Room = class extends Store {
   }
 };
 
-// ../sdk/typescript/src/rooms.ts
-var MEANWHILE_MAX2 = 1e3;
+// ../sdk/typescript/src/chat/rooms.ts
+var BUFFERED_EVENTS_MAX2 = 1e3;
 var Rooms = class {
   #context;
   #roomContext;
@@ -2569,7 +2574,7 @@ var Rooms = class {
   /** The rooms with messages in memory, least recently loaded first. */
   #loaded = /* @__PURE__ */ new Map();
   /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
-  #asked = /* @__PURE__ */ new Map();
+  #requests = /* @__PURE__ */ new Map();
   #list;
   #unread;
   constructor(context) {
@@ -2582,8 +2587,8 @@ var Rooms = class {
       summaryChanged: () => {
         this.#changed();
       },
-      loads: (room) => {
-        this.#loads(room);
+      loadStarted: (room) => {
+        this.#loadStarted(room);
       }
     };
   }
@@ -2610,21 +2615,21 @@ var Rooms = class {
   }
   /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name) {
-    return this.#rooms.get(name) ?? this.#ask(name);
+    return this.#rooms.get(name) ?? this.#request(name);
   }
   /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
-  renew(summaries) {
+  reload(summaries) {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
     this.#rooms.clear();
-    this.#asked.clear();
+    this.#requests.clear();
     for (const room of before.values()) {
       if (listed.has(room.name)) {
         continue;
       }
       if (room.isWatched) {
         this.#rooms.set(room.name, room);
-        void this.#renewAlone(room);
+        void this.#reloadUnlisted(room);
       } else {
         room.end();
       }
@@ -2633,7 +2638,7 @@ var Rooms = class {
       const room = before.get(summary.room);
       if (room?.summary.id === summary.id) {
         this.#rooms.set(room.name, room);
-        void room.renew(summary);
+        void room.reload(summary);
       } else {
         room?.end();
         this.#rooms.set(summary.room, new Room(this.#roomContext, summary));
@@ -2642,32 +2647,32 @@ var Rooms = class {
     this.#changed();
   }
   /** Applies a feed event to its room. */
-  take(event) {
+  apply(event) {
     if (!("room" in event.data)) {
       return;
     }
     const { room: name } = event.data;
-    const asked = this.#asked.get(name);
+    const pending = this.#requests.get(name);
     const room = this.#rooms.get(name);
     if (event.event === "left") {
-      this.#asked.delete(name);
+      this.#requests.delete(name);
       this.#remove(name);
-    } else if (asked) {
-      asked.events.push(event);
-      if (asked.events.length > MEANWHILE_MAX2) {
-        this.#asked.delete(name);
+    } else if (pending) {
+      pending.events.push(event);
+      if (pending.events.length > BUFFERED_EVENTS_MAX2) {
+        this.#requests.delete(name);
       }
     } else if (event.event === "member" && event.data.summary) {
       this.#add(event.data.summary);
     } else if (room) {
-      room.take(event);
+      room.apply(event);
       if (event.event === "message") {
         this.#rooms.delete(name);
         this.#rooms.set(name, room);
         this.#changed();
       }
     } else if (event.event === "message") {
-      this.#ask(name).catch(() => void 0);
+      this.#request(name).catch(() => void 0);
     }
   }
   connected() {
@@ -2679,41 +2684,41 @@ var Rooms = class {
     for (const name of [...this.#rooms.keys()]) {
       this.#remove(name);
     }
-    this.#asked.clear();
+    this.#requests.clear();
   }
-  #ask(name) {
-    const asked = this.#asked.get(name);
-    if (asked) {
-      return asked.found;
+  #request(name) {
+    const pending = this.#requests.get(name);
+    if (pending) {
+      return pending.promise;
     }
     const events = [];
-    const found = this.#found(name, events);
-    this.#asked.set(name, { found, events });
-    return found;
+    const promise = this.#fetchRoom(name, events);
+    this.#requests.set(name, { promise, events });
+    return promise;
   }
-  async #found(name, events) {
-    const isCurrent = () => this.#asked.get(name)?.events === events;
+  async #fetchRoom(name, events) {
+    const isCurrent = () => this.#requests.get(name)?.events === events;
     try {
-      const summary = await this.#summary(name);
+      const summary = await this.#fetchSummary(name);
       if (!isCurrent()) {
         return await this.find(name);
       }
-      this.#asked.delete(name);
+      this.#requests.delete(name);
       return this.#context.changes.batch(() => {
         const room = this.#add(summary);
         for (const event of events) {
-          this.take(event);
+          this.apply(event);
         }
         return room;
       });
     } catch (error) {
       if (isCurrent()) {
-        this.#asked.delete(name);
+        this.#requests.delete(name);
       }
       throw error;
     }
   }
-  async #summary(name) {
+  async #fetchSummary(name) {
     const { rooms } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
     const [summary] = rooms;
     if (!summary) {
@@ -2721,9 +2726,9 @@ var Rooms = class {
     }
     return summary;
   }
-  async #renewAlone(room) {
+  async #reloadUnlisted(room) {
     try {
-      await room.renew(await this.#summary(room.name));
+      await room.reload(await this.#fetchSummary(room.name));
     } catch (error) {
       if (isRefusal(error)) {
         this.#remove(room.name);
@@ -2740,7 +2745,7 @@ var Rooms = class {
     }
     this.#rooms.delete(room.name);
     this.#rooms.set(room.name, room);
-    forgetUnwatched(this.#rooms, this.#context.roomsMax);
+    evictUnwatched(this.#rooms, this.#context.roomsMax);
     this.#changed();
     return room;
   }
@@ -2750,14 +2755,14 @@ var Rooms = class {
     this.#loaded.delete(name);
     this.#changed();
   }
-  #loads(room) {
+  #loadStarted(room) {
     this.#loaded.delete(room.name);
     this.#loaded.set(room.name, room);
     const before = [...this.#loaded.values()];
-    forgetUnwatched(this.#loaded, this.#context.loadedRoomsMax);
+    evictUnwatched(this.#loaded, this.#context.loadedRoomsMax);
     for (const old of before) {
       if (!this.#loaded.has(old.name)) {
-        old.forgetMessages();
+        old.unloadMessages();
       }
     }
   }
@@ -2768,7 +2773,7 @@ var Rooms = class {
   }
 };
 
-// ../sdk/typescript/src/chat.ts
+// ../sdk/typescript/src/chat/chat.ts
 var OVERVIEW_PAGE = 200;
 var WATCHED_MAX = 500;
 var WATCHED_LENGTH_MAX = 24e3;
@@ -2776,16 +2781,16 @@ var PAUSE_MAX_MS3 = 1e4;
 var Chat = class extends Store {
   /** The underlying client, for all other calls of docs/API.md. */
   quorate;
-  #changes = new Changes();
+  #changes = new ChangeBatcher();
   #people;
   #rooms;
   #roomsMax;
   #listeners = /* @__PURE__ */ new Map();
   /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
-  #told = /* @__PURE__ */ new Map();
+  #lastEmittedSeq = /* @__PURE__ */ new Map();
   #me = { user: "", id: -1, role: "user" };
   #invitations = [];
-  #invitationsAsked = 0;
+  #invitationsRequestId = 0;
   #watched = [];
   #status = "closed";
   #feed;
@@ -2852,7 +2857,7 @@ var Chat = class extends Store {
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     try {
-      await this.#begin(() => this.quorate.resume());
+      await this.#start(() => this.quorate.resume());
     } catch (error) {
       if (!hasCode(error, "unauthenticated")) {
         throw error;
@@ -2862,19 +2867,19 @@ var Chat = class extends Store {
   }
   /** Signs in, and resolves when the rooms are loaded. */
   async signIn(credentials) {
-    await this.#begin(() => this.quorate.signIn(credentials));
+    await this.#start(() => this.quorate.signIn(credentials));
   }
   /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
-    await this.#begin(() => this.quorate.signUp(user));
+    await this.#start(() => this.quorate.signUp(user));
   }
   async signOut() {
-    this.#end("signed-out");
+    this.#stop("signed-out");
     await this.quorate.signOut();
   }
   /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
   close() {
-    this.#end("closed");
+    this.#stop("closed");
   }
   /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name) {
@@ -2933,7 +2938,7 @@ var Chat = class extends Store {
    */
   on(event, listener) {
     const listeners = this.#listeners.get(event) ?? /* @__PURE__ */ new Set();
-    const entry = { tell: listener };
+    const entry = { callback: listener };
     this.#listeners.set(event, listeners.add(entry));
     return () => {
       listeners.delete(entry);
@@ -2943,8 +2948,8 @@ var Chat = class extends Store {
    * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
    * overview is loaded.
    */
-  async #begin(signIn) {
-    this.#end("connecting");
+  async #start(signIn) {
+    this.#stop("connecting");
     const running = new AbortController();
     this.#running = running;
     try {
@@ -2956,27 +2961,27 @@ var Chat = class extends Store {
       }
     } finally {
       if (!this.#feed && !running.signal.aborted) {
-        this.#end(this.quorate.isSignedIn ? "closed" : "signed-out");
+        this.#stop(this.quorate.isSignedIn ? "closed" : "signed-out");
       }
     }
   }
   async #run(signal, ready) {
     let isReady = false;
-    const isOver = () => signal.aborted;
-    while (!isOver()) {
+    const isAborted = () => signal.aborted;
+    while (!isAborted()) {
       try {
         if (!this.#feed) {
-          this.#feed = await this.#overview(signal);
+          this.#feed = await this.#loadOverview(signal);
           ready();
           isReady = true;
         }
         await this.#feed.run(signal);
       } catch (error) {
-        if (isOver()) {
+        if (isAborted()) {
           return;
         }
         if (!this.quorate.isSignedIn) {
-          this.#end("signed-out");
+          this.#stop("signed-out");
           throw error;
         }
         if (isRefusal(error) && !isReady) {
@@ -2985,13 +2990,13 @@ var Chat = class extends Store {
         if (hasCode(error, "position_expired")) {
           this.#feed = void 0;
         }
-        const pauseMs = pauseAfter(this.#failures++, Math.random(), PAUSE_MAX_MS3);
+        const pauseMs = backoffMs(this.#failures++, Math.random(), PAUSE_MAX_MS3);
         await sleep(pauseMs, signal).catch(() => void 0);
       }
     }
   }
   /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
-  async #overview(signal) {
+  async #loadOverview(signal) {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
     const rooms = [...first.rooms];
@@ -3002,14 +3007,14 @@ var Chat = class extends Store {
     }
     signal.throwIfAborted();
     this.#me = me;
-    this.#told.clear();
+    this.#lastEmittedSeq.clear();
     this.#invitations = first.invitations ?? [];
     this.#changes.batch(() => {
-      this.#rooms.renew(rooms.slice(0, this.#roomsMax));
+      this.#rooms.reload(rooms.slice(0, this.#roomsMax));
     });
     return new Feed(this.quorate, first.position, this.#watched, {
-      take: (events) => {
-        this.#take(events);
+      apply: (events) => {
+        this.#applyBatch(events);
       },
       connected: (isConnected) => {
         this.#setStatus(isConnected ? "online" : "connecting");
@@ -3020,65 +3025,65 @@ var Chat = class extends Store {
       }
     });
   }
-  #take(events) {
+  #applyBatch(events) {
     this.#changes.batch(() => {
       events.forEach((event) => {
-        this.#fold(event);
+        this.#applyEvent(event);
       });
     });
     for (const { event, data } of events) {
       if (event === "message") {
-        if (data.seq <= (this.#told.get(data.room) ?? 0)) {
+        if (data.seq <= (this.#lastEmittedSeq.get(data.room) ?? 0)) {
           continue;
         }
-        this.#told.set(data.room, data.seq);
+        this.#lastEmittedSeq.set(data.room, data.seq);
       }
-      for (const { tell } of this.#listeners.get(event) ?? []) {
-        guarded(() => {
-          tell(data);
+      for (const { callback } of this.#listeners.get(event) ?? []) {
+        runCallback(() => {
+          callback(data);
         });
       }
     }
   }
-  #fold(event) {
+  #applyEvent(event) {
     switch (event.event) {
       case "invitation":
         this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);
         this.#changes.add(this);
         if (event.data.invited) {
-          void this.#askForInvitations();
+          void this.#reloadInvitations();
         }
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
           this.#me = { ...this.#me, user: event.data.user };
         }
-        this.#people.take(event.data);
+        this.#people.apply(event.data);
         break;
       case "presence":
-        this.#people.takePresence(event.data);
+        this.#people.applyPresence(event.data);
         break;
       default:
-        this.#rooms.take(event);
+        this.#rooms.apply(event);
     }
   }
   /** Reloads the invitations, because the event does not say who sent the invitation. */
-  async #askForInvitations() {
-    this.#invitationsAsked += 1;
-    const asked = this.#invitationsAsked;
+  async #reloadInvitations() {
+    this.#invitationsRequestId += 1;
+    const requestId = this.#invitationsRequestId;
     try {
       const { invitations } = await this.quorate.get("/v1/me/invitations");
-      if (asked === this.#invitationsAsked) {
+      if (requestId === this.#invitationsRequestId) {
         this.#invitations = invitations;
         this.#changes.add(this);
       }
     } catch {
     }
   }
-  #end(status) {
+  #stop(status) {
     this.#running.abort();
     this.#feed = void 0;
-    this.#invitationsAsked += 1;
+    this.#invitationsRequestId += 1;
     this.#changes.batch(() => {
       this.#rooms.clear();
       this.#people.clear();
@@ -3103,8 +3108,8 @@ function storage(kind) {
     return void 0;
   }
 }
-var onDevice = storage("localStorage");
-var inTab = storage("sessionStorage");
+var localStore = storage("localStorage");
+var tabStore = storage("sessionStorage");
 
 // src/files/texts.ts
 var en = {
@@ -3158,7 +3163,7 @@ var zh = {
   notAPicture: "请选择 JPEG、PNG、WebP 或 GIF 图片。"
 };
 
-// src/live.ts
+// src/ui/observable.ts
 function useStore(store) {
   const [, changed] = p2((count) => count + 1, 0);
   d2(
@@ -3168,7 +3173,7 @@ function useStore(store) {
     [store]
   );
 }
-var Live = class {
+var Observable = class {
   #value;
   #listeners = /* @__PURE__ */ new Set();
   constructor(value) {
@@ -3179,8 +3184,8 @@ var Live = class {
   }
   set value(value) {
     this.#value = value;
-    for (const tell of [...this.#listeners]) {
-      tell();
+    for (const listener of [...this.#listeners]) {
+      listener();
     }
   }
   get isWatched() {
@@ -3641,59 +3646,59 @@ var KEY = "quorate.language";
 function languageOf(name) {
   return name?.startsWith("zh") ? "zh" : "en";
 }
-var language = new Live(languageOf(onDevice?.getItem(KEY) ?? navigator.language));
+var language = new Observable(languageOf(localStore?.getItem(KEY) ?? navigator.language));
 var t3 = languages[language.value];
 document.documentElement.lang = language.value;
 function setLanguage(name) {
   const chosen = languageOf(name);
-  onDevice?.setItem(KEY, chosen);
+  localStore?.setItem(KEY, chosen);
   t3 = languages[chosen];
   document.documentElement.lang = chosen;
   language.value = chosen;
 }
 
 // src/chat.ts
-var named = document.querySelector('meta[name="quorate-nodes"]')?.content ?? "";
-var otherNodes = named.split(" ").filter((url) => url.startsWith(`${location.protocol}//`));
-var asksNodes = otherNodes.length > 0;
+var nodeUrls = document.querySelector('meta[name="quorate-nodes"]')?.content ?? "";
+var otherNodes = nodeUrls.split(" ").filter((url) => url.startsWith(`${location.protocol}//`));
+var canReachNodes = otherNodes.length > 0;
 var isFirst = true;
 function random() {
-  const chance = isFirst ? 0 : Math.random();
+  const value = isFirst ? 0 : Math.random();
   isFirst = false;
-  return chance;
+  return value;
 }
 var chat = new Chat({
   nodes: [location.origin, ...otherNodes],
-  storage: onDevice,
+  storage: localStore,
   // All loaded messages are rendered, so keep few. The others are loaded again on scrolling.
   messagesMax: 300,
   random
 });
-function explain(error) {
+function errorText(error) {
   if (error instanceof QuorateError) {
     return t3.errors[error.code] ?? t3.failed(error.detail);
   }
   return t3.failed(String(error));
 }
-function nameOf(who, fallback) {
-  return (who === void 0 ? void 0 : chat.person(who)?.display_name) ?? fallback;
+function nameOf(idOrName, fallback) {
+  return (idOrName === void 0 ? void 0 : chat.person(idOrName)?.display_name) ?? fallback;
 }
 function titleOf(room) {
   return room.peer === void 0 ? room.title : nameOf(room.peer, room.peer);
 }
-function moderates(room) {
+function canModerate(room) {
   return room.summary.role !== "member";
 }
 var watched = [];
 var WATCHED_MAX2 = 500;
-var GATHER_MS = 300;
-var gathering;
+var BATCH_MS = 300;
+var batchTimer;
 function watchPresence(users) {
   watched = [.../* @__PURE__ */ new Set([...users, ...watched])].slice(0, WATCHED_MAX2);
-  clearTimeout(gathering);
-  gathering = setTimeout(() => {
+  clearTimeout(batchTimer);
+  batchTimer = setTimeout(() => {
     chat.watchPresence(watched);
-  }, GATHER_MS);
+  }, BATCH_MS);
 }
 
 // node_modules/preact/jsx-runtime/dist/jsxRuntime.mjs
@@ -3707,7 +3712,7 @@ function a3(t4, e3, n2, u3, a4, i3) {
   return (a4 || i3) && (s3.__source = a4, s3.__self = i3), n.vnode && n.vnode(s3), s3;
 }
 
-// src/icons.tsx
+// src/ui/icons.tsx
 var paths = {
   back: "M15 5l-7 7 7 7",
   close: "M6 6l12 12M18 6L6 18",
@@ -3732,7 +3737,7 @@ function Icon({ name }) {
   return /* @__PURE__ */ a3("svg", { class: "icon", viewBox: "0 0 24 24", "aria-hidden": "true", children: /* @__PURE__ */ a3("path", { d: paths[name] }) });
 }
 
-// src/metrics.ts
+// src/cluster/metrics.ts
 var Metrics = class {
   #samples;
   constructor(text) {
@@ -3755,7 +3760,7 @@ var Metrics = class {
   }
 };
 
-// src/address.ts
+// src/routing/url.ts
 function hrefOf(route) {
   switch (route.page) {
     case "home":
@@ -3763,7 +3768,7 @@ function hrefOf(route) {
     case "cluster":
       return "#/cluster";
     case "search":
-      return `#/search${queryOf(route.question ?? {})}`;
+      return `#/search${queryOf(route.query ?? {})}`;
     case "room": {
       const side = route.side === void 0 ? "" : `/${route.side}`;
       return `#/room/${encodeURIComponent(route.room)}${side}${queryOf({ at: String(route.at ?? "") })}`;
@@ -3771,14 +3776,14 @@ function hrefOf(route) {
   }
 }
 function parseRoute(hash2) {
-  const [path = "", query] = hash2.split("?");
+  const [path = "", queryString] = hash2.split("?");
   const [, page, name, side] = path.split("/");
-  const values = Object.fromEntries(new URLSearchParams(query));
+  const values = Object.fromEntries(new URLSearchParams(queryString));
   if (page === "cluster") {
     return { page };
   }
   if (page === "search") {
-    return { page, question: values };
+    return { page, query: values };
   }
   if (page !== "room" || !name) {
     return { page: "home" };
@@ -3790,8 +3795,8 @@ function parseRoute(hash2) {
   }
 }
 function queryOf(values) {
-  const query = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
-  return query === "" ? "" : `?${query}`;
+  const queryString = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
+  return queryString === "" ? "" : `?${queryString}`;
 }
 function parseSide(text = "") {
   return text === "people" || text === "threads" ? text : parseSeq(text);
@@ -3800,12 +3805,12 @@ function parseSeq(text = "") {
   return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : void 0;
 }
 
-// src/route.ts
-var hash = new Live(location.hash);
+// src/routing/route.ts
+var hash = new Observable(location.hash);
 addEventListener("hashchange", () => {
   hash.value = location.hash;
 });
-function go(route) {
+function navigate(route) {
   location.hash = hrefOf(route);
 }
 function replace(route) {
@@ -3820,7 +3825,7 @@ function useRoute() {
   return parseRoute(hash.value);
 }
 
-// src/time.ts
+// src/ui/time.ts
 var DAY_MS = 864e5;
 var formats = /* @__PURE__ */ new Map();
 function format(date, options) {
@@ -3836,10 +3841,10 @@ function format(date, options) {
 function timeOf2(at) {
   return format(new Date(at), { hour: "2-digit", minute: "2-digit" });
 }
-function secondOf(at) {
+function timeWithSecondsOf(at) {
   return format(new Date(at), { hour: "2-digit", minute: "2-digit", second: "2-digit" });
 }
-function momentOf(at) {
+function fullTimeOf(at) {
   return format(new Date(at), { dateStyle: "full", timeStyle: "short" });
 }
 function daysAgo(date, now) {
@@ -3855,7 +3860,7 @@ function dayOf(at, now = /* @__PURE__ */ new Date()) {
   const year = date.getFullYear() === now.getFullYear() ? {} : { year: "numeric" };
   return format(date, { weekday: "long", month: "long", day: "numeric", ...year });
 }
-function shortly(at, now = /* @__PURE__ */ new Date()) {
+function shortTimeOf(at, now = /* @__PURE__ */ new Date()) {
   const date = new Date(at);
   const days = daysAgo(date, now);
   if (days <= 0) {
@@ -3864,48 +3869,48 @@ function shortly(at, now = /* @__PURE__ */ new Date()) {
   return days < 7 ? format(date, { weekday: "short" }) : format(date, { month: "short", day: "numeric" });
 }
 
-// src/watch.ts
+// src/cluster/stats.ts
 var MINUTES = 3;
-var KEPT_MS = MINUTES * 6e4;
+var HISTORY_MS = MINUTES * 6e4;
 var CHANGES_MAX = 20;
 var EFFECT_MS = 5e3;
 var MESSAGES = "/v1/rooms/{room}/messages";
-function sent(metrics) {
+function sentCount(metrics) {
   const count = (route, method, status) => metrics.sum("quorate_http_requests_total", { route, method, status });
   return count(MESSAGES, "POST", "201") + count("/v1/ws", "send", "201");
 }
-function turnedAway(metrics) {
+function rejectedCount(metrics) {
   return ["503", "504"].reduce((sum, status) => sum + metrics.sum("quorate_http_requests_total", { status }), 0);
 }
-function growth(before, now, count) {
+function increase(before, now, count) {
   return [...now.metrics].reduce((sum, [id, metrics]) => {
     const earlier = before.metrics.get(id);
     return sum + (earlier ? Math.max(count(metrics) - count(earlier), 0) : 0);
   }, 0);
 }
-function sendsOf(id, { before, now }) {
+function sendRateOf(id, { before, now }) {
   const [earlier, metrics] = [before?.metrics.get(id), now.metrics.get(id)];
   if (!before || !earlier || !metrics) {
     return void 0;
   }
-  return Math.max(sent(metrics) - sent(earlier), 0) * 1e3 / (now.at - before.at);
+  return Math.max(sentCount(metrics) - sentCount(earlier), 0) * 1e3 / (now.at - before.at);
 }
 function slowestBetween(before, now) {
   const name = "quorate_http_request_seconds_bucket";
   const bounds = [...now.metrics.values()].flatMap((metrics) => metrics.labels(name, "le"));
-  const upTo = (le) => growth(before, now, (metrics) => metrics.sum(name, { route: MESSAGES, le }));
+  const upTo = (le) => increase(before, now, (metrics) => metrics.sum(name, { route: MESSAGES, le }));
   const all = upTo("+Inf");
   const fitting = bounds.filter((le) => upTo(le) === all).map((le) => le === "+Inf" ? Infinity : Number(le));
   return all === 0 ? void 0 : Math.min(...fitting);
 }
-function watch(watched2, now) {
-  const before = watched2?.now;
-  if (!watched2 || !before) {
+function addReading(stats, now) {
+  const before = stats?.now;
+  if (!stats || !before) {
     return { now, before: void 0, sends: [], changes: [], base: void 0 };
   }
-  const rate = growth(before, now, sent) * 1e3 / (now.at - before.at);
-  const sends = [...watched2.sends, { at: now.at, rate }].filter(({ at }) => now.at - at < KEPT_MS);
-  let { changes, base } = watched2;
+  const rate = increase(before, now, sentCount) * 1e3 / (now.at - before.at);
+  const sends = [...stats.sends, { at: now.at, rate }].filter(({ at }) => now.at - at < HISTORY_MS);
+  let { changes, base } = stats;
   const { leader } = now.cluster;
   const last = changes[0]?.leader ?? before.cluster.leader;
   if (leader !== void 0 && leader !== last) {
@@ -3923,83 +3928,83 @@ function effectOf(base, now, leader) {
   const name = "quorate_elections_won_total";
   const [earlier, metrics] = [base.metrics.get(leader), now.metrics.get(leader)];
   const cause = metrics?.labels(name, "cause").find((one) => metrics.sum(name, { cause: one }) > (earlier?.sum(name, { cause: one }) ?? 0));
-  return { cause, slowest: slowestBetween(base, now), refused: growth(base, now, turnedAway) };
+  return { cause, slowest: slowestBetween(base, now), refused: increase(base, now, rejectedCount) };
 }
 
-// src/cluster.tsx
-var EVERY_MS = 1e3;
-var ANSWER_MS_MAX = 2e3;
+// src/cluster/view.tsx
+var POLL_INTERVAL_MS = 1e3;
+var TIMEOUT_MS = 2e3;
 async function metricsOf({ id, client_url }) {
-  if (!asksNodes) {
+  if (!canReachNodes) {
     return [];
   }
   try {
-    const signal = AbortSignal.timeout(ANSWER_MS_MAX);
-    const answer = await fetch(`${client_url}/metrics`, { signal, cache: "no-store", credentials: "omit" });
-    return answer.ok ? [[id, new Metrics(await answer.text())]] : [];
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const response = await fetch(`${client_url}/metrics`, { signal, cache: "no-store", credentials: "omit" });
+    return response.ok ? [[id, new Metrics(await response.text())]] : [];
   } catch {
     return [];
   }
 }
 function useCluster() {
-  const [watched2, setWatched] = s2(void 0);
+  const [stats, setStats] = s2(void 0);
   const [problem, setProblem] = s2("");
   y2(() => {
-    const looking = new AbortController();
+    const polling = new AbortController();
     let timer;
     const read = async () => {
       try {
-        const { signal } = looking;
-        const cluster = await chat.quorate.get("/v1/cluster", { signal, deadlineMs: ANSWER_MS_MAX });
+        const { signal } = polling;
+        const cluster = await chat.quorate.get("/v1/cluster", { signal, deadlineMs: TIMEOUT_MS });
         const metrics = new Map((await Promise.all(cluster.nodes.map(metricsOf))).flat());
-        setWatched((before) => watch(before, { at: Date.now(), cluster, metrics }));
+        setStats((before) => addReading(before, { at: Date.now(), cluster, metrics }));
         setProblem("");
       } catch (error) {
-        setProblem(`${t3.clusterFailed} ${explain(error)}`);
+        setProblem(`${t3.clusterFailed} ${errorText(error)}`);
       }
-      if (!looking.signal.aborted) {
-        timer = setTimeout(() => void read(), EVERY_MS);
+      if (!polling.signal.aborted) {
+        timer = setTimeout(() => void read(), POLL_INTERVAL_MS);
       }
     };
     void read();
     return () => {
-      looking.abort();
+      polling.abort();
       clearTimeout(timer);
     };
   }, []);
-  return { watched: watched2, problem };
+  return { stats, problem };
 }
 function ClusterView() {
-  const { watched: watched2, problem } = useCluster();
+  const { stats, problem } = useCluster();
   return /* @__PURE__ */ a3("main", { class: "cluster", "aria-label": t3.cluster, children: [
     /* @__PURE__ */ a3("header", { children: [
       /* @__PURE__ */ a3("a", { class: "plain back", href: hrefOf({ page: "home" }), "aria-label": t3.back, children: /* @__PURE__ */ a3(Icon, { name: "back" }) }),
       /* @__PURE__ */ a3("div", { class: "title", children: /* @__PURE__ */ a3("h1", { children: t3.cluster }) })
     ] }),
-    /* @__PURE__ */ a3("div", { class: "scrolls", children: [
+    /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
       problem !== "" && /* @__PURE__ */ a3("p", { class: "problem", children: problem }),
-      watched2 && /* @__PURE__ */ a3(Overview, { watched: watched2 })
+      stats && /* @__PURE__ */ a3(Overview, { stats })
     ] })
   ] });
 }
-function Overview({ watched: watched2 }) {
-  const { cluster } = watched2.now;
+function Overview({ stats }) {
+  const { cluster } = stats.now;
   return /* @__PURE__ */ a3($, { children: [
     /* @__PURE__ */ a3("p", { class: "summary", children: cluster.leader === void 0 ? t3.noLeader : t3.tolerates(cluster.failures_tolerated) }),
-    /* @__PURE__ */ a3("ul", { class: "nodes", children: cluster.nodes.map((node) => /* @__PURE__ */ a3(Node2, { node, watched: watched2 }, node.id)) }),
+    /* @__PURE__ */ a3("ul", { class: "nodes", children: cluster.nodes.map((node) => /* @__PURE__ */ a3(Node2, { node, stats }, node.id)) }),
     /* @__PURE__ */ a3("section", { children: [
       /* @__PURE__ */ a3("h2", { children: [
         t3.lastMinutes(MINUTES),
         ": ",
-        number(watched2.sends.at(-1)?.rate ?? 0)
+        number(stats.sends.at(-1)?.rate ?? 0)
       ] }),
-      /* @__PURE__ */ a3(Chart, { watched: watched2 })
+      /* @__PURE__ */ a3(Chart, { stats })
     ] }),
     /* @__PURE__ */ a3("section", { children: [
       /* @__PURE__ */ a3("h2", { children: t3.leaderChanges }),
-      watched2.changes.length === 0 && /* @__PURE__ */ a3("p", { children: t3.noLeaderChanges }),
-      /* @__PURE__ */ a3("ul", { class: "changes", "aria-live": "polite", children: watched2.changes.map((change) => /* @__PURE__ */ a3("li", { children: [
-        /* @__PURE__ */ a3("time", { children: secondOf(change.at) }),
+      stats.changes.length === 0 && /* @__PURE__ */ a3("p", { children: t3.noLeaderChanges }),
+      /* @__PURE__ */ a3("ul", { class: "changes", "aria-live": "polite", children: stats.changes.map((change) => /* @__PURE__ */ a3("li", { children: [
+        /* @__PURE__ */ a3("time", { children: timeWithSecondsOf(change.at) }),
         " ",
         describe2(change)
       ] }, change.at)) })
@@ -4026,11 +4031,11 @@ function describe2({ leader, before, cause = "", slowest, refused }) {
     t3.refused(refused)
   ].filter((sentence) => sentence !== void 0).join(" ");
 }
-function Node2({ node, watched: watched2 }) {
-  const metrics = watched2.now.metrics.get(node.id);
+function Node2({ node, stats }) {
+  const metrics = stats.now.metrics.get(node.id);
   const state = node.role === "learner" ? "learner" : node.state;
   const fsyncs = metrics?.sum("quorate_log_fsync_seconds_count") ?? 0;
-  const sends = sendsOf(node.id, watched2);
+  const sends = sendRateOf(node.id, stats);
   const facts = [
     [t3.sends, sends === void 0 ? void 0 : number(sends)],
     [t3.lag, t3.entries(number(node.lag))],
@@ -4057,7 +4062,7 @@ function Node2({ node, watched: watched2 }) {
 }
 var WIDTH = 600;
 var HEIGHT = 120;
-function Chart({ watched: { now, sends, changes } }) {
+function Chart({ stats: { now, sends, changes } }) {
   const most = Math.max(...sends.map(({ rate }) => rate), 1);
   const x3 = (at) => WIDTH * (1 - (now.at - at) / (MINUTES * 6e4));
   const points = sends.map(({ at, rate }) => `${x3(at).toFixed(1)},${(HEIGHT * (1 - rate / most)).toFixed(1)}`);
@@ -4082,17 +4087,17 @@ function seconds(value) {
   return value < 1 ? `${number(value * 1e3)} ms` : `${number(value)} s`;
 }
 
-// src/dialog.tsx
-var shown = new Live(void 0);
+// src/ui/dialog.tsx
+var current = new Observable(void 0);
 function open(dialog) {
-  shown.value = dialog;
+  current.value = dialog;
 }
 function close() {
-  shown.value = void 0;
+  current.value = void 0;
 }
 function Overlay() {
-  useStore(shown);
-  return shown.value ?? null;
+  useStore(current);
+  return current.value ?? null;
 }
 function Dialog({ title, children }) {
   const dialog = _2(null);
@@ -4125,7 +4130,7 @@ function Dialog({ title, children }) {
     }
   );
 }
-function Confirm({ question, yes, act }) {
+function Confirm({ question, confirmLabel, onConfirm }) {
   return /* @__PURE__ */ a3(Dialog, { title: question, children: /* @__PURE__ */ a3("div", { class: "choices", children: [
     /* @__PURE__ */ a3("button", { type: "button", onClick: close, children: t3.cancel }),
     /* @__PURE__ */ a3(
@@ -4135,15 +4140,15 @@ function Confirm({ question, yes, act }) {
         type: "button",
         onClick: () => {
           close();
-          act();
+          onConfirm();
         },
-        children: yes
+        children: confirmLabel
       }
     )
   ] }) });
 }
 
-// src/files/describe.ts
+// src/files/format.ts
 var PICTURES = ["image/jpeg", "image/png", "image/webp", "image/gif"];
 var UNITS2 = ["B", "kB", "MB", "GB"];
 function kindOf({ type }) {
@@ -4162,94 +4167,94 @@ function sizeOf(bytes2) {
   );
   return `${(bytes2 / 1e3 ** power).toLocaleString(language.value, { maximumFractionDigits: 1 })} ${UNITS2[power]}`;
 }
-function gistOf({ text = "", files = [] }) {
+function summaryOf({ text = "", files = [] }) {
   return text === "" ? files.map(fileName).join(", ") : text;
 }
-function explainUpload(error) {
+function uploadErrorText(error) {
   if (error instanceof QuorateError && error.status === 413) {
     return t3.fileTooLarge;
   }
   if (error instanceof QuorateError && error.code === "conflict") {
     return t3.fileQuota;
   }
-  return error instanceof DOMException ? t3.fileUnreadable : explain(error);
+  return error instanceof DOMException ? t3.fileUnreadable : errorText(error);
 }
 
-// src/notices.tsx
-var CALM_MS = 2500;
+// src/ui/notices.tsx
+var OFFLINE_DELAY_MS = 2500;
 var SHOWN_MS = 6e3;
-var SAID_MAX = 10;
-var word = new Live(void 0);
-function say(text) {
-  const said = { text };
-  word.value = said;
+var ANNOUNCEMENTS_MAX = 10;
+var notice = new Observable(void 0);
+function showNotice(text) {
+  const shown = { text };
+  notice.value = shown;
   setTimeout(() => {
-    if (word.value === said) {
-      word.value = void 0;
+    if (notice.value === shown) {
+      notice.value = void 0;
     }
   }, SHOWN_MS);
 }
-async function attempt(work) {
+async function runAction(work) {
   try {
     await work();
     return true;
   } catch (error) {
-    say(explain(error));
+    showNotice(errorText(error));
     return false;
   }
 }
-function useIsCutOff() {
+function useIsOffline() {
   useStore(chat);
   const isConnecting = chat.status === "connecting";
-  const [isCutOff, setIsCutOff] = s2(false);
+  const [isOffline, setIsOffline] = s2(false);
   y2(() => {
     if (!isConnecting) {
-      setIsCutOff(false);
+      setIsOffline(false);
       return;
     }
     const timer = setTimeout(() => {
-      setIsCutOff(true);
-    }, CALM_MS);
+      setIsOffline(true);
+    }, OFFLINE_DELAY_MS);
     return () => {
       clearTimeout(timer);
     };
   }, [isConnecting]);
-  return isCutOff;
+  return isOffline;
 }
 function Notices() {
-  useStore(word);
-  const isCutOff = useIsCutOff();
-  const [wasCutOff, setWasCutOff] = s2(false);
+  useStore(notice);
+  const isOffline = useIsOffline();
+  const [wasOffline, setWasOffline] = s2(false);
   y2(() => {
-    if (wasCutOff && !isCutOff && chat.status === "online") {
-      say(t3.reachable);
+    if (wasOffline && !isOffline && chat.status === "online") {
+      showNotice(t3.reachable);
     }
-    setWasCutOff(isCutOff);
-  }, [isCutOff]);
+    setWasOffline(isOffline);
+  }, [isOffline]);
   return /* @__PURE__ */ a3("div", { class: "notices", role: "status", children: [
-    isCutOff && /* @__PURE__ */ a3("p", { children: t3.unreachable }),
-    word.value && /* @__PURE__ */ a3("p", { children: word.value.text })
+    isOffline && /* @__PURE__ */ a3("p", { children: t3.unreachable }),
+    notice.value && /* @__PURE__ */ a3("p", { children: notice.value.text })
   ] });
 }
 function Announcer({ open: open2 }) {
-  const [said, setSaid] = s2([]);
+  const [announcements, setAnnouncements] = s2([]);
   y2(
     () => chat.on("message", (message) => {
       const { room: name, seq, sender, sender_id, mentions } = message;
-      const text = gistOf(message);
+      const text = summaryOf(message);
       const me = chat.me;
-      const isCalled = me !== void 0 && (mentions === "room" || mentions?.includes(me.user) === true);
+      const isMentioned = me !== void 0 && (mentions === "room" || mentions?.includes(me.user) === true);
       const room = chat.room(name);
-      if (text === "" || sender_id === me?.id || !room || name !== open2 && !isCalled) {
+      if (text === "" || sender_id === me?.id || !room || name !== open2 && !isMentioned) {
         return;
       }
       const who = nameOf(sender_id, sender);
       const line = name === open2 ? `${who}: ${text}` : `${who} (${titleOf(room)}): ${text}`;
-      setSaid((before) => [...before, { key: `${name}/${seq}`, text: line }].slice(-SAID_MAX));
+      setAnnouncements((before) => [...before, { key: `${name}/${seq}`, text: line }].slice(-ANNOUNCEMENTS_MAX));
     }),
     [open2]
   );
-  return /* @__PURE__ */ a3("div", { class: "only-heard", role: "log", "aria-live": "polite", children: said.map(({ key, text }) => /* @__PURE__ */ a3("p", { children: text }, key)) });
+  return /* @__PURE__ */ a3("div", { class: "visually-hidden", role: "log", "aria-live": "polite", children: announcements.map(({ key, text }) => /* @__PURE__ */ a3("p", { children: text }, key)) });
 }
 
 // src/files/link.ts
@@ -4261,7 +4266,7 @@ function useLink(id, element, size = {}) {
   const [hasFailed, setHasFailed] = s2(false);
   const renewals = _2([]);
   const pause = _2(void 0);
-  const ask = (fresh) => {
+  const request = (fresh) => {
     chat.files.link(id, { ...size, fresh }).then(setUrl, () => {
       setHasFailed(true);
     });
@@ -4274,31 +4279,31 @@ function useLink(id, element, size = {}) {
     if (renewals.current.length > RENEWALS_MAX) {
       setHasFailed(true);
     } else {
-      pause.current = setTimeout(ask, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
+      pause.current = setTimeout(request, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
     }
   };
   const retry = () => {
     renewals.current = [];
     setHasFailed(false);
     setUrl(void 0);
-    ask(true);
+    request(true);
   };
   y2(() => {
-    const watcher = new IntersectionObserver(
+    const observer = new IntersectionObserver(
       (entries) => {
         if (entries.some(({ isIntersecting }) => isIntersecting)) {
-          watcher.disconnect();
-          ask(false);
+          observer.disconnect();
+          request(false);
         }
       },
-      { root: element.current?.closest(".scrolls"), rootMargin: "600px" }
+      { root: element.current?.closest(".scroll-area"), rootMargin: "600px" }
     );
     if (element.current) {
-      watcher.observe(element.current);
+      observer.observe(element.current);
     }
     return () => {
       clearTimeout(pause.current);
-      watcher.disconnect();
+      observer.disconnect();
     };
   }, []);
   y2(() => {
@@ -4324,25 +4329,33 @@ function Thumbnail({ id }) {
   return /* @__PURE__ */ a3("span", { ref: box, class: "thumbnail", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", onError: renew }) });
 }
 
-// src/avatar.tsx
+// src/ui/avatar.tsx
 var GOLDEN_ANGLE = 137.5;
 function initials(name) {
-  const words = name.split(/[\s_.-]+/u).filter((word2) => word2 !== "");
-  return words.slice(0, 2).map((word2) => /^./su.exec(word2)?.[0] ?? "").join("").toUpperCase();
+  const words = name.split(/[\s_.-]+/u).filter((word) => word !== "");
+  return words.slice(0, 2).map((word) => /^./su.exec(word)?.[0] ?? "").join("").toUpperCase();
 }
-function Face({ id, name, isRoom = false, avatar }) {
-  return /* @__PURE__ */ a3("span", { class: isRoom ? "face is-room" : "face", style: { "--hue": String(id * GOLDEN_ANGLE % 360) }, "aria-hidden": true, children: [
-    initials(name),
-    avatar !== void 0 && !avatar.includes("://") && /* @__PURE__ */ a3(Thumbnail, { id: avatar }, avatar)
-  ] });
+function Avatar({ id, name, isRoom = false, avatar }) {
+  return /* @__PURE__ */ a3(
+    "span",
+    {
+      class: isRoom ? "avatar is-room" : "avatar",
+      style: { "--hue": String(id * GOLDEN_ANGLE % 360) },
+      "aria-hidden": true,
+      children: [
+        initials(name),
+        avatar !== void 0 && !avatar.includes("://") && /* @__PURE__ */ a3(Thumbnail, { id: avatar }, avatar)
+      ]
+    }
+  );
 }
-function PersonFace({ user, fallback = "?" }) {
+function UserAvatar({ user, fallback = "?" }) {
   const person = user === void 0 ? void 0 : chat.person(user);
-  return /* @__PURE__ */ a3(Face, { id: person?.id ?? 0, name: person?.display_name ?? fallback, avatar: person?.avatar });
+  return /* @__PURE__ */ a3(Avatar, { id: person?.id ?? 0, name: person?.display_name ?? fallback, avatar: person?.avatar });
 }
-function RoomFace({ room }) {
-  return /* @__PURE__ */ a3("span", { class: "with-presence", children: room.peer === void 0 ? /* @__PURE__ */ a3(Face, { id: room.summary.id, name: titleOf(room), isRoom: true }) : /* @__PURE__ */ a3($, { children: [
-    /* @__PURE__ */ a3(PersonFace, { user: room.peer, fallback: room.peer }),
+function RoomAvatar({ room }) {
+  return /* @__PURE__ */ a3("span", { class: "with-presence", children: room.peer === void 0 ? /* @__PURE__ */ a3(Avatar, { id: room.summary.id, name: titleOf(room), isRoom: true }) : /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3(UserAvatar, { user: room.peer, fallback: room.peer }),
     /* @__PURE__ */ a3(Presence, { user: room.peer })
   ] }) });
 }
@@ -4350,7 +4363,7 @@ function Presence({ user }) {
   const state = chat.presence(user)?.state ?? "offline";
   return /* @__PURE__ */ a3("span", { class: `presence is-${state}`, role: "img", "aria-label": t3[state], title: t3[state] });
 }
-function PersonName({ user }) {
+function UserName({ user }) {
   const name = nameOf(user, user);
   return /* @__PURE__ */ a3("span", { class: "name", children: [
     name,
@@ -4361,14 +4374,14 @@ function PersonName({ user }) {
   ] });
 }
 
-// src/device.ts
+// src/ui/touch.ts
 var noHover = matchMedia("(hover: none)");
-function isTouched() {
+function isTouchDevice() {
   return noHover.matches;
 }
 
-// src/text-field.ts
-function fit(field) {
+// src/ui/text-field.ts
+function fitToText(field) {
   if (field) {
     field.style.height = "auto";
     field.style.height = `${field.scrollHeight + field.offsetHeight - field.clientHeight}px`;
@@ -4378,14 +4391,14 @@ function isComposing(event) {
   return event.isComposing || event.keyCode === 229;
 }
 function isSubmit(event) {
-  return event.key === "Enter" && !event.shiftKey && !isComposing(event) && !isTouched();
+  return event.key === "Enter" && !event.shiftKey && !isComposing(event) && !isTouchDevice();
 }
-function typed(form, name) {
+function fieldValue(form, name) {
   const value = new FormData(form).get(name);
   return typeof value === "string" ? value : "";
 }
 function focusField(field = document.querySelector("main .composer textarea")) {
-  if (!isTouched()) {
+  if (!isTouchDevice()) {
     field?.focus();
   }
 }
@@ -4393,27 +4406,27 @@ function focusField(field = document.querySelector("main .composer textarea")) {
 // src/files/attachments.ts
 var FILES_MAX = 10;
 var UPLOADS_MAX = 2;
-var places = /* @__PURE__ */ new Map();
+var byDraft = /* @__PURE__ */ new Map();
 var uploads = 0;
 var keys = 0;
-var Attachments = class _Attachments extends Live {
+var Attachments = class _Attachments extends Observable {
   /** True if the user has pressed send and the message is waiting for its uploads. */
-  isDue = false;
+  isSendPending = false;
   /** Sends the message with its current text. */
   send;
   /** Set while a voice message is being recorded. */
   stopRecording;
-  static of(place) {
-    const attachments = places.get(place) ?? new _Attachments([]);
-    places.set(place, attachments);
+  static of(draftId) {
+    const attachments = byDraft.get(draftId) ?? new _Attachments([]);
+    byDraft.set(draftId, attachments);
     return attachments;
   }
   /** Drops the entry of a composer that has been closed, unless it has files. */
-  static leave(place) {
-    const attachments = places.get(place);
+  static leave(draftId) {
+    const attachments = byDraft.get(draftId);
     queueMicrotask(() => {
       if (attachments?.value.length === 0 && !attachments.isWatched) {
-        places.delete(place);
+        byDraft.delete(draftId);
       }
     });
   }
@@ -4421,10 +4434,10 @@ var Attachments = class _Attachments extends Live {
     return this.value.length >= FILES_MAX;
   }
   add(files) {
-    this.keepBack();
+    this.cancelSend();
     for (const content of files) {
       if (this.isFull) {
-        say(t3.tooManyFiles(FILES_MAX));
+        showNotice(t3.tooManyFiles(FILES_MAX));
         break;
       }
       this.value = [...this.value, { key: keys++, content, abort: new AbortController(), state: "waiting", bytes: 0 }];
@@ -4433,12 +4446,12 @@ var Attachments = class _Attachments extends Live {
   }
   remove(attachment) {
     attachment.abort.abort();
-    this.isDue = false;
+    this.isSendPending = false;
     this.value = this.value.filter((one) => one !== attachment);
   }
   /** Cancels the pending send, so that the message is a draft again. */
-  keepBack() {
-    this.isDue = false;
+  cancelSend() {
+    this.isSendPending = false;
     this.value = [...this.value];
   }
   retry(attachment) {
@@ -4452,21 +4465,21 @@ var Attachments = class _Attachments extends Live {
   take() {
     if (this.stopRecording) {
       this.stopRecording();
-      this.keepBack();
+      this.cancelSend();
       return void 0;
     }
     const files = this.value.flatMap(({ file }) => file ?? []);
     const isReady = files.length === this.value.length;
     const hasFailed = this.value.some(({ state }) => state === "failed");
     if (hasFailed) {
-      say(t3.uploadsFailed);
+      showNotice(t3.uploadsFailed);
     }
-    this.isDue = !isReady && !hasFailed;
+    this.isSendPending = !isReady && !hasFailed;
     this.value = isReady ? [] : this.value;
     return isReady ? files : void 0;
   }
   static #uploadNext() {
-    for (const attachments of places.values()) {
+    for (const attachments of byDraft.values()) {
       for (const attachment of attachments.value) {
         if (attachment.state === "waiting" && uploads < UPLOADS_MAX) {
           void attachments.#upload(attachment);
@@ -4490,7 +4503,7 @@ var Attachments = class _Attachments extends Live {
     }
     uploads -= 1;
     _Attachments.#uploadNext();
-    if (this.isDue) {
+    if (this.isSendPending) {
       this.send?.();
     }
   }
@@ -4500,20 +4513,20 @@ var Attachments = class _Attachments extends Live {
   }
 };
 function hasAttachments() {
-  return [...places.values()].some(({ value }) => value.length > 0);
+  return [...byDraft.values()].some(({ value }) => value.length > 0);
 }
 chat.subscribe(() => {
   if (!chat.me) {
-    for (const attachments of places.values()) {
+    for (const attachments of byDraft.values()) {
       for (const attachment of attachments.value) {
         attachments.remove(attachment);
       }
     }
-    places.clear();
+    byDraft.clear();
   }
 });
 
-// src/files/shown.tsx
+// src/files/message-files.tsx
 var SIDE = 320;
 function MessageFiles({ files }) {
   const views = { picture: Picture, audio: Player, video: Player, other: Download };
@@ -4524,7 +4537,7 @@ function Picture({ file }) {
   const { width = SIDE, height = SIDE } = file;
   const { url, hasFailed, renew, retry } = useLink(file.id, box, { width: 2 * SIDE, height: 2 * SIDE });
   if (hasFailed) {
-    return /* @__PURE__ */ a3(NotShown, { file, retry });
+    return /* @__PURE__ */ a3(LoadFailed, { file, retry });
   }
   const scale = Math.min(SIDE / width, SIDE / height, 1);
   return /* @__PURE__ */ a3(
@@ -4536,24 +4549,24 @@ function Picture({ file }) {
       "aria-label": fileName(file),
       style: { width: `${width * scale}px`, aspectRatio: `${width} / ${height}`, maxHeight: `${SIDE}px` },
       onClick: () => {
-        open(/* @__PURE__ */ a3(WholePicture, { file }, file.id));
+        open(/* @__PURE__ */ a3(FullPicture, { file }, file.id));
       },
       children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: "", draggable: false, onError: renew })
     }
   );
 }
-function WholePicture({ file }) {
+function FullPicture({ file }) {
   const box = _2(null);
   const { url, hasFailed, renew, retry } = useLink(file.id, box);
   return /* @__PURE__ */ a3(Dialog, { title: fileName(file), children: [
-    /* @__PURE__ */ a3("div", { ref: box, class: "whole-picture", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: fileName(file), onError: renew }) }),
-    hasFailed ? /* @__PURE__ */ a3(NotShown, { file, retry }) : /* @__PURE__ */ a3(Download, { file })
+    /* @__PURE__ */ a3("div", { ref: box, class: "full-picture", children: url !== void 0 && /* @__PURE__ */ a3("img", { src: url, alt: fileName(file), onError: renew }) }),
+    hasFailed ? /* @__PURE__ */ a3(LoadFailed, { file, retry }) : /* @__PURE__ */ a3(Download, { file })
   ] });
 }
-function Player({ file, isBare = false }) {
+function Player({ file, hidesDownload = false }) {
   const box = _2(null);
   const { url, hasFailed, renew, retry } = useLink(file.id, box);
-  const left = _2(void 0);
+  const resumeFrom = _2(void 0);
   d2(() => {
     const player = box.current?.querySelector("audio, video");
     if (player && url !== void 0) {
@@ -4562,19 +4575,19 @@ function Player({ file, isBare = false }) {
     }
   }, [url]);
   if (hasFailed) {
-    return /* @__PURE__ */ a3(NotShown, { file, retry });
+    return /* @__PURE__ */ a3(LoadFailed, { file, retry });
   }
-  const move = (player) => {
-    left.current ??= { time: player.currentTime, isPlaying: !player.paused };
+  const switchLink = (player) => {
+    resumeFrom.current ??= { time: player.currentTime, isPlaying: !player.paused };
     renew();
   };
   const check = ({ currentTarget: player }) => {
     const before = player.getAttribute("src");
     chat.files.link(file.id).then(
-      (present) => {
+      (currentLink) => {
         const isStuck = player.readyState < player.HAVE_FUTURE_DATA && player.getAttribute("src") === before;
-        if (isStuck && before !== null && present !== before) {
-          move(player);
+        if (isStuck && before !== null && currentLink !== before) {
+          switchLink(player);
         }
       },
       () => void 0
@@ -4587,24 +4600,24 @@ function Player({ file, isBare = false }) {
     onWaiting: check,
     onStalled: check,
     onError: ({ currentTarget }) => {
-      move(currentTarget);
+      switchLink(currentTarget);
     },
     onLoadedMetadata: ({ currentTarget: player }) => {
-      if (left.current) {
-        player.currentTime = left.current.time;
-        if (left.current.isPlaying) {
+      if (resumeFrom.current) {
+        player.currentTime = resumeFrom.current.time;
+        if (resumeFrom.current.isPlaying) {
           player.play().catch(() => void 0);
         }
-        left.current = void 0;
+        resumeFrom.current = void 0;
       }
     }
   };
   return /* @__PURE__ */ a3("div", { ref: box, class: "player", children: [
     kindOf(file) === "audio" ? /* @__PURE__ */ a3("audio", { ...properties }) : /* @__PURE__ */ a3("video", { ...properties, playsInline: true }),
-    !isBare && /* @__PURE__ */ a3(Download, { file })
+    !hidesDownload && /* @__PURE__ */ a3(Download, { file })
   ] });
 }
-function NotShown({ file, retry }) {
+function LoadFailed({ file, retry }) {
   return /* @__PURE__ */ a3("div", { children: [
     /* @__PURE__ */ a3(Download, { file }),
     /* @__PURE__ */ a3("small", { children: [
@@ -4627,7 +4640,7 @@ function Download({ file }) {
       type: "button",
       "aria-label": t3.download(`${name} ${sizeOf(file.bytes)}`),
       title: name,
-      onClick: () => void attempt(save),
+      onClick: () => void runAction(save),
       children: [
         /* @__PURE__ */ a3(Icon, { name: "download" }),
         /* @__PURE__ */ a3("span", { class: "file-name", children: name }),
@@ -4646,20 +4659,20 @@ addEventListener("dragover", (event) => {
     event.dataTransfer.dropEffect = "none";
   }
 });
-function useAttachments(place) {
-  const attachments = Attachments.of(place);
+function useAttachments(draftId) {
+  const attachments = Attachments.of(draftId);
   useStore(attachments);
   d2(
     () => () => {
-      Attachments.leave(place);
+      Attachments.leave(draftId);
     },
-    [place]
+    [draftId]
   );
   return attachments;
 }
 function Attach({ attachments, field }) {
   const chooser = _2(null);
-  const [isOver, setIsOver] = s2(false);
+  const [isDraggedOver, setIsDraggedOver] = s2(false);
   const add = (files) => {
     attachments.add(files ?? []);
     focusField(field.current);
@@ -4671,7 +4684,7 @@ function Attach({ attachments, field }) {
     const drag = (event) => {
       if (hasFiles(event)) {
         event.preventDefault();
-        setIsOver(event.type === "dragover" || area?.contains(event.relatedTarget) === true);
+        setIsDraggedOver(event.type === "dragover" || area?.contains(event.relatedTarget) === true);
         if (event.type === "drop") {
           add(event.dataTransfer?.files);
         }
@@ -4718,14 +4731,14 @@ function Attach({ attachments, field }) {
         children: /* @__PURE__ */ a3(Icon, { name: "attach" })
       }
     ),
-    isOver && /* @__PURE__ */ a3("p", { class: "drop-here", children: t3.dropHere })
+    isDraggedOver && /* @__PURE__ */ a3("p", { class: "drop-here", children: t3.dropHere })
   ] });
 }
 function Attached(properties) {
-  const { value, isDue } = properties.attachments;
+  const { value, isSendPending } = properties.attachments;
   return value.length === 0 ? null : /* @__PURE__ */ a3("div", { class: "attached", children: [
     /* @__PURE__ */ a3("ul", { "aria-label": t3.attached, children: value.map((attachment) => /* @__PURE__ */ a3(Item, { ...properties, attachment }, attachment.key)) }),
-    /* @__PURE__ */ a3("small", { role: "status", children: isDue && /* @__PURE__ */ a3($, { children: [
+    /* @__PURE__ */ a3("small", { role: "status", children: isSendPending && /* @__PURE__ */ a3($, { children: [
       t3.sentAfterUpload,
       " ",
       /* @__PURE__ */ a3(
@@ -4734,7 +4747,7 @@ function Attached(properties) {
           class: "link",
           type: "button",
           onClick: () => {
-            properties.attachments.keepBack();
+            properties.attachments.cancelSend();
             focusField(properties.field.current);
           },
           children: t3.cancel
@@ -4754,7 +4767,7 @@ function Item({ attachments, field, attachment }) {
     /* @__PURE__ */ a3("div", { children: [
       /* @__PURE__ */ a3("p", { class: "file-name", children: name }),
       state === "failed" ? /* @__PURE__ */ a3("small", { class: "problem", role: "alert", children: [
-        explainUpload(error),
+        uploadErrorText(error),
         " ",
         /* @__PURE__ */ a3(
           "button",
@@ -4784,7 +4797,7 @@ function Item({ attachments, field, attachment }) {
         children: /* @__PURE__ */ a3(Icon, { name: "close" })
       }
     ),
-    file && kindOf(file) === "audio" && /* @__PURE__ */ a3(Player, { file, isBare: true })
+    file && kindOf(file) === "audio" && /* @__PURE__ */ a3(Player, { file, hidesDownload: true })
   ] });
 }
 
@@ -4792,66 +4805,66 @@ function Item({ attachments, field, attachment }) {
 var RECORDING_MAX_S = 900;
 var BITS_PER_S = 32e3;
 var canRecord = "mediaDevices" in navigator && "MediaRecorder" in window;
-function Voice({ place }) {
+function Voice({ draftId }) {
   const button = _2(null);
-  const [isWanted, setIsWanted] = s2(false);
-  const [began, setBegan] = s2(void 0);
+  const [isRecording, setIsRecording] = s2(false);
+  const [startedAt, setStartedAt] = s2(void 0);
   const [seconds2, setSeconds] = s2(0);
-  const isKept = _2(true);
+  const shouldKeep = _2(true);
   d2(() => {
-    if (!isWanted) {
+    if (!isRecording) {
       return;
     }
     const stop = new AbortController();
     const user = chat.me?.id;
-    isKept.current = true;
-    const attachments = Attachments.of(place);
-    attachments.keepBack();
+    shouldKeep.current = true;
+    const attachments = Attachments.of(draftId);
+    attachments.cancelSend();
     attachments.stopRecording = () => {
-      setIsWanted(false);
+      setIsRecording(false);
     };
-    void record(stop.signal, setBegan).then(
+    void record(stop.signal, setStartedAt).then(
       (file) => {
-        if (file && isKept.current && chat.me?.id === user) {
-          Attachments.of(place).add([file]);
+        if (file && shouldKeep.current && chat.me?.id === user) {
+          Attachments.of(draftId).add([file]);
         }
       },
       () => {
-        say(t3.noMicrophone);
+        showNotice(t3.noMicrophone);
       }
     ).then(() => {
       if (!stop.signal.aborted) {
-        setIsWanted(false);
+        setIsRecording(false);
       }
     });
     return () => {
       stop.abort();
       attachments.stopRecording = void 0;
-      setBegan(void 0);
+      setStartedAt(void 0);
     };
-  }, [isWanted]);
+  }, [isRecording]);
   y2(() => {
     setSeconds(0);
-    if (began === void 0) {
+    if (startedAt === void 0) {
       return;
     }
     const timer = setInterval(() => {
-      const passed = Math.round((performance.now() - began) / 1e3);
+      const passed = Math.round((performance.now() - startedAt) / 1e3);
       setSeconds(passed);
       if (passed >= RECORDING_MAX_S) {
-        setIsWanted(false);
+        setIsRecording(false);
       }
     }, 1e3);
     return () => {
       clearInterval(timer);
     };
-  }, [began]);
+  }, [startedAt]);
   if (!canRecord) {
     return null;
   }
-  const label = isWanted ? t3.stopRecording : t3.record;
+  const label = isRecording ? t3.stopRecording : t3.record;
   return /* @__PURE__ */ a3($, { children: [
-    began !== void 0 && /* @__PURE__ */ a3($, { children: [
+    startedAt !== void 0 && /* @__PURE__ */ a3($, { children: [
       /* @__PURE__ */ a3("span", { class: "recording", role: "timer", "aria-label": t3.recording, children: [
         Math.floor(seconds2 / 60),
         ":",
@@ -4865,8 +4878,8 @@ function Voice({ place }) {
           "aria-label": t3.discardRecording,
           title: t3.discardRecording,
           onClick: () => {
-            isKept.current = false;
-            setIsWanted(false);
+            shouldKeep.current = false;
+            setIsRecording(false);
             button.current?.focus();
           },
           children: /* @__PURE__ */ a3(Icon, { name: "remove" })
@@ -4881,16 +4894,16 @@ function Voice({ place }) {
         type: "button",
         "aria-label": label,
         title: label,
-        disabled: !isWanted && Attachments.of(place).isFull,
+        disabled: !isRecording && Attachments.of(draftId).isFull,
         onClick: () => {
-          setIsWanted(!isWanted);
+          setIsRecording(!isRecording);
         },
-        children: /* @__PURE__ */ a3(Icon, { name: isWanted ? "stop" : "microphone" })
+        children: /* @__PURE__ */ a3(Icon, { name: isRecording ? "stop" : "microphone" })
       }
     )
   ] });
 }
-async function record(stop, began) {
+async function record(stop, startedAt) {
   const microphone = await navigator.mediaDevices.getUserMedia({ audio: true });
   try {
     if (stop.aborted) {
@@ -4903,10 +4916,10 @@ async function record(stop, began) {
     const { data } = await new Promise((resolve) => {
       recorder.ondataavailable = resolve;
       recorder.start();
-      began(performance.now());
+      startedAt(performance.now());
     });
-    const ending = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
-    return data.size === 0 ? void 0 : new File([data], `${t3.voice}.${ending}`);
+    const extension = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
+    return data.size === 0 ? void 0 : new File([data], `${t3.voice}.${extension}`);
   } finally {
     for (const track of microphone.getTracks()) {
       track.stop();
@@ -4914,43 +4927,43 @@ async function record(stop, began) {
   }
 }
 
-// src/words.ts
-var ADDRESS = /https?:\/\/(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”])*(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”.,;:!?\]])/gu;
-function piecesOf(text, mentions = []) {
+// src/messages/parse-text.ts
+var URL_PATTERN = /https?:\/\/(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”])*(?:\([^\s()<>"]*\)|[^\s()<>"'，。；！？（）“”.,;:!?\]])/gu;
+function segmentsOf(text, mentions = []) {
   const names = mentions === "room" ? ["room"] : mentions;
-  const pieces = [];
+  const segments = [];
   let end = 0;
-  for (const match of text.matchAll(ADDRESS)) {
-    pieces.push(...withMentions(text.slice(end, match.index), names), { text: match[0], href: match[0] });
+  for (const match of text.matchAll(URL_PATTERN)) {
+    segments.push(...withMentions(text.slice(end, match.index), names), { text: match[0], href: match[0] });
     end = match.index + match[0].length;
   }
-  return [...pieces, ...withMentions(text.slice(end), names)];
+  return [...segments, ...withMentions(text.slice(end), names)];
 }
 function withMentions(text, names) {
-  const pieces = [];
+  const segments = [];
   let end = 0;
-  for (const { start, name } of callsIn(text, names)) {
-    pieces.push({ text: text.slice(end, start) }, { text: `@${name}`, isMention: true });
+  for (const { start, name } of findMentions(text, names)) {
+    segments.push({ text: text.slice(end, start) }, { text: `@${name}`, isMention: true });
     end = start + 1 + name.length;
   }
-  pieces.push({ text: text.slice(end) });
-  return pieces.filter((piece) => piece.text !== "");
+  segments.push({ text: text.slice(end) });
+  return segments.filter((segment) => segment.text !== "");
 }
 function mentionsIn(text, names) {
-  return [...new Set(callsIn(text, names).map(({ name }) => name))];
+  return [...new Set(findMentions(text, names).map(({ name }) => name))];
 }
-function callsIn(text, names) {
+function findMentions(text, names) {
   const longestFirst = [...names].sort((one, other) => other.length - one.length);
   return [...text.matchAll(/(?<![\w.])@/gu)].flatMap(({ index: start }) => {
     const rest = text.slice(start + 1);
-    const name = longestFirst.find((one) => rest.startsWith(one) && !goesOn(one, rest.slice(one.length)));
+    const name = longestFirst.find((one) => rest.startsWith(one) && !continuesWord(one, rest.slice(one.length)));
     return name === void 0 ? [] : [{ start, name }];
   });
 }
-function goesOn(name, rest) {
+function continuesWord(name, rest) {
   return /[\p{Script=Latin}\p{N}_]$/u.test(name) && /^-?[\p{Script=Latin}\p{N}_]/u.test(rest);
 }
-function callAt(text, caret) {
+function partialMentionAt(text, caret) {
   const match = /(?<![\w.])[@＠]([^\s@＠]{0,40})$/u.exec(text.slice(0, caret));
   return match ? { start: match.index, typed: match[1] ?? "" } : void 0;
 }
@@ -4958,51 +4971,51 @@ function isOnlyEmoji(text) {
   return text.length <= 24 && /^(?:\p{Extended_Pictographic}|\p{Emoji_Modifier}|\uFE0F|\u200D|\s)+$/u.test(text);
 }
 
-// src/composer.tsx
+// src/messages/composer.tsx
 var SUGGESTED_MAX = 6;
 var EVERYBODY = "room";
-function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
+function Composer({ draftId, label, members, mayMentionAll, send, type, editLast }) {
   const field = _2(null);
-  const draft = `quorate.draft.${chat.me?.id}/${place}`;
-  const [text, setText] = s2(inTab?.getItem(draft) ?? "");
+  const draft = `quorate.draft.${chat.me?.id}/${draftId}`;
+  const [text, setText] = s2(tabStore?.getItem(draft) ?? "");
   const [caret, setCaret] = s2(0);
   const [chosen, setChosen] = s2(0);
-  const [refused, setRefused] = s2(-1);
-  const attachments = useAttachments(place);
-  const names = [...members.map(({ user }) => user), ...mayCallAll ? [EVERYBODY] : []];
-  const call = callAt(text, caret);
-  const suggested = call && call.start !== refused ? suggest(call.typed, names) : [];
-  const id = `write-${place}`;
+  const [dismissedAt, setDismissedAt] = s2(-1);
+  const attachments = useAttachments(draftId);
+  const names = [...members.map(({ user }) => user), ...mayMentionAll ? [EVERYBODY] : []];
+  const mention = partialMentionAt(text, caret);
+  const suggested = mention && mention.start !== dismissedAt ? suggest(mention.typed, names) : [];
+  const id = `write-${draftId}`;
   d2(() => {
-    fit(field.current);
+    fitToText(field.current);
     focusField(field.current);
   }, []);
   const change = (changed, at) => {
     setText(changed);
     setCaret(at);
     setChosen(0);
-    inTab?.setItem(draft, changed);
+    tabStore?.setItem(draft, changed);
     type(changed !== "");
   };
   const submit = () => {
     const message = text.trim();
     const files = attachments.take();
     if (files && (message !== "" || files.length > 0)) {
-      const called = mentionsIn(message, names);
-      const mentions = called.includes(EVERYBODY) && mayCallAll ? EVERYBODY : [...called];
+      const mentioned = mentionsIn(message, names);
+      const mentions = mentioned.includes(EVERYBODY) && mayMentionAll ? EVERYBODY : [...mentioned];
       send({ text: message, files, ...mentions.length > 0 ? { mentions } : {} });
       change("", 0);
     }
   };
   attachments.send = submit;
   const complete = (name) => {
-    if (call) {
-      const before = `${text.slice(0, call.start)}@${name} `;
+    if (mention) {
+      const before = `${text.slice(0, mention.start)}@${name} `;
       change(before + text.slice(caret).trimStart(), before.length);
       field.current?.focus();
     }
   };
-  const press = (event) => {
+  const handleKeyDown = (event) => {
     if (isComposing(event)) {
       return;
     }
@@ -5016,7 +5029,7 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
       complete(name);
     } else if (name !== void 0 && event.key === "Escape") {
       event.preventDefault();
-      setRefused(call?.start ?? -1);
+      setDismissedAt(mention?.start ?? -1);
     } else if (isSubmit(event)) {
       event.preventDefault();
       submit();
@@ -5025,12 +5038,12 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
       editLast();
     }
   };
-  const moved = () => {
+  const updateCaret = () => {
     setCaret(field.current?.selectionStart ?? 0);
   };
   d2(() => {
     const element = field.current;
-    fit(element);
+    fitToText(element);
     if (element && document.activeElement === element && element.selectionStart !== caret) {
       element.setSelectionRange(caret, caret);
     }
@@ -5061,9 +5074,9 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
               " ",
               /* @__PURE__ */ a3("small", { children: t3.everyoneHere })
             ] }) : /* @__PURE__ */ a3($, { children: [
-              /* @__PURE__ */ a3(PersonFace, { user: name, fallback: name }),
+              /* @__PURE__ */ a3(UserAvatar, { user: name, fallback: name }),
               " ",
-              /* @__PURE__ */ a3(PersonName, { user: name })
+              /* @__PURE__ */ a3(UserName, { user: name })
             ] })
           },
           name
@@ -5075,7 +5088,7 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
             ref: field,
             id,
             rows: 1,
-            readOnly: attachments.isDue,
+            readOnly: attachments.isSendPending,
             value: text,
             placeholder: label,
             "aria-label": label,
@@ -5085,16 +5098,16 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
             onInput: ({ currentTarget }) => {
               change(currentTarget.value, currentTarget.selectionStart);
             },
-            onKeyDown: press,
-            onKeyUp: moved,
-            onClick: moved,
+            onKeyDown: handleKeyDown,
+            onKeyUp: updateCaret,
+            onClick: updateCaret,
             onBlur: () => {
-              setRefused(call?.start ?? -1);
+              setDismissedAt(mention?.start ?? -1);
             }
           }
         ),
         /* @__PURE__ */ a3(Attach, { attachments, field }),
-        /* @__PURE__ */ a3(Voice, { place }),
+        /* @__PURE__ */ a3(Voice, { draftId }),
         /* @__PURE__ */ a3(
           "button",
           {
@@ -5110,25 +5123,25 @@ function Composer({ place, label, members, mayCallAll, send, type, editLast }) {
     }
   );
 }
-function suggest(typed2, names) {
-  const needle = typed2.toLowerCase();
-  const places2 = names.flatMap((name) => {
-    const called = [name, nameOf(name === EVERYBODY ? void 0 : name, name)];
-    const at = Math.min(...called.map((one) => one.toLowerCase().indexOf(needle)).filter((place) => place >= 0));
+function suggest(typed, names) {
+  const needle = typed.toLowerCase();
+  const matches = names.flatMap((name) => {
+    const mentioned = [name, nameOf(name === EVERYBODY ? void 0 : name, name)];
+    const at = Math.min(...mentioned.map((one) => one.toLowerCase().indexOf(needle)).filter((draftId) => draftId >= 0));
     return at === Infinity || name === chat.me?.user ? [] : [{ name, at }];
   });
-  return places2.sort((one, other) => one.at - other.at).slice(0, SUGGESTED_MAX).map(({ name }) => name);
+  return matches.sort((one, other) => one.at - other.at).slice(0, SUGGESTED_MAX).map(({ name }) => name);
 }
 
-// src/members.ts
+// src/rooms/members.ts
 var MEMBERS_MAX = 500;
 function useMembers(room) {
   const [members, setMembers] = s2([]);
   y2(() => {
     const loading = new AbortController();
     const { signal } = loading;
-    chat.quorate.get("/v1/rooms/{room}/members", { path: { room }, query: { limit: MEMBERS_MAX }, signal }).then((answer) => {
-      setMembers(answer.members);
+    chat.quorate.get("/v1/rooms/{room}/members", { path: { room }, query: { limit: MEMBERS_MAX }, signal }).then((response) => {
+      setMembers(response.members);
     }).catch(() => void 0);
     const stop = chat.on("member", ({ room: where, user, role, was }) => {
       if (where === room) {
@@ -5149,42 +5162,42 @@ function useMembers(room) {
   return members;
 }
 
-// src/arrows.ts
+// src/ui/list-navigation.ts
 var ITEMS = "[data-item]";
-function moveWithin(event, columns = 0) {
+function moveFocus(event, columns = 0) {
   const target = event.target;
   const hasModifier = event.altKey || event.ctrlKey || event.metaKey || event.shiftKey;
   if (event.defaultPrevented || hasModifier || target.matches("input, textarea, select, audio, video")) {
     return;
   }
   const items = [...event.currentTarget.querySelectorAll(ITEMS)];
-  const place = items.findIndex((item) => item.contains(target));
+  const index = items.findIndex((item) => item.contains(target));
   const steps = {
     ArrowUp: -(columns || 1),
     ArrowDown: columns || 1,
-    Home: -place,
-    End: items.length - 1 - place,
+    Home: -index,
+    End: items.length - 1 - index,
     ...columns > 0 ? { ArrowLeft: -1, ArrowRight: 1 } : {}
   };
   const step = steps[event.key];
-  if (step !== void 0 && place >= 0) {
+  if (step !== void 0 && index >= 0) {
     event.preventDefault();
-    items[Math.min(Math.max(place + step, 0), items.length - 1)]?.focus();
+    items[Math.min(Math.max(index + step, 0), items.length - 1)]?.focus();
   }
 }
-function keepStop(event) {
+function updateTabStop(event) {
   const target = event.target;
   for (const item of event.currentTarget.querySelectorAll(ITEMS)) {
     item.tabIndex = item.contains(target) ? 0 : -1;
   }
 }
 
-// src/editor.tsx
+// src/messages/editor.tsx
 function Editor({ text, save, close: close2 }) {
   const field = _2(null);
   d2(() => {
     const before = document.activeElement?.closest("textarea") ?? field.current?.closest("[data-item]");
-    fit(field.current);
+    fitToText(field.current);
     field.current?.focus();
     field.current?.setSelectionRange(text.length, text.length);
     return () => {
@@ -5216,7 +5229,7 @@ function Editor({ text, save, close: close2 }) {
             defaultValue: text,
             "aria-label": t3.editMessage,
             onInput: ({ currentTarget }) => {
-              fit(currentTarget);
+              fitToText(currentTarget);
             },
             onKeyDown: (event) => {
               if (event.key === "Escape" && !isComposing(event)) {
@@ -5238,7 +5251,7 @@ function Editor({ text, save, close: close2 }) {
   );
 }
 
-// src/reactions.tsx
+// src/messages/reactions.tsx
 var QUICK = ["👍", "❤️", "😂"];
 var COLUMNS = 8;
 var EMOJI = `
@@ -5250,7 +5263,7 @@ var EMOJI = `
 `.trim().split(/\s+/u);
 function toggleReaction(room, message, key) {
   const isMine = message.reactions.some((reaction) => reaction.key === key && reaction.mine);
-  void attempt(() => isMine ? room.unreact(message.seq, key) : room.react(message.seq, key));
+  void runAction(() => isMine ? room.unreact(message.seq, key) : room.react(message.seq, key));
 }
 function Reactions({ room, message }) {
   return /* @__PURE__ */ a3("div", { class: "reactions", children: message.reactions.map(({ key, count, mine }) => /* @__PURE__ */ a3(
@@ -5285,8 +5298,8 @@ function EmojiPicker({ choose, close: close2 }) {
       }
     };
   }, []);
-  const press = (event) => {
-    moveWithin(event, COLUMNS);
+  const handleKeyDown = (event) => {
+    moveFocus(event, COLUMNS);
     if (event.key === "Escape") {
       event.preventDefault();
       close2();
@@ -5299,8 +5312,8 @@ function EmojiPicker({ choose, close: close2 }) {
       class: isAbove ? "picker is-above" : "picker",
       role: "group",
       "aria-label": t3.react,
-      onKeyDown: press,
-      onFocusIn: keepStop,
+      onKeyDown: handleKeyDown,
+      onFocusIn: updateTabStop,
       children: EMOJI.map((key, index) => /* @__PURE__ */ a3(
         "button",
         {
@@ -5319,7 +5332,7 @@ function EmojiPicker({ choose, close: close2 }) {
   );
 }
 
-// src/message-actions.tsx
+// src/messages/message-actions.tsx
 function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditing }) {
   const [isPicking, setIsPicking] = s2(false);
   const react = (key) => {
@@ -5383,8 +5396,8 @@ function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditi
         "aria-label": t3.remove,
         title: t3.remove,
         onClick: () => {
-          const act = () => void attempt(() => room.redact(message.seq));
-          open(/* @__PURE__ */ a3(Confirm, { question: t3.removeQuestion, yes: t3.remove, act }));
+          const onConfirm = () => void runAction(() => room.redact(message.seq));
+          open(/* @__PURE__ */ a3(Confirm, { question: t3.removeQuestion, confirmLabel: t3.remove, onConfirm }));
         },
         children: /* @__PURE__ */ a3(Icon, { name: "remove" })
       }
@@ -5401,18 +5414,18 @@ function MessageActions({ room, message, isMine, mayRemove, isInThread, setEditi
   ] });
 }
 
-// src/message.tsx
+// src/messages/message.tsx
 var Message = memo(function Message2(properties) {
   const { room, message, name, isInThread, isEditing, isGrouped, readers, setEditing } = properties;
-  const [isPointed, setIsPointed] = s2(false);
+  const [isHovered, setIsHovered] = s2(false);
   const [hasFocus, setHasFocus] = s2(false);
   const isSystem = message.kind === "system";
   const isStored = message.state === "sent";
-  const isGone = isStored && message.redacted_at !== void 0;
+  const isRedacted = isStored && message.redacted_at !== void 0;
   const classes = {
     "is-grouped": isGrouped,
     "is-first-new": properties.isFirstNew,
-    "is-sought": properties.isSought,
+    "is-target": properties.isTarget,
     "is-system": isSystem,
     "is-mine": properties.isMine,
     [`is-${message.state}`]: true
@@ -5424,15 +5437,15 @@ var Message = memo(function Message2(properties) {
       "data-key": message.key,
       "data-seq": message.seq,
       "data-item": true,
-      tabIndex: properties.isStop ? 0 : -1,
+      tabIndex: properties.isTabStop ? 0 : -1,
       onPointerEnter: () => {
-        setIsPointed(!isTouched());
+        setIsHovered(!isTouchDevice());
       },
       onPointerLeave: () => {
-        setIsPointed(false);
+        setIsHovered(false);
       },
       onFocusIn: ({ target }) => {
-        setHasFocus(target.matches(":focus-visible") || isTouched());
+        setHasFocus(target.matches(":focus-visible") || isTouchDevice());
       },
       onFocusOut: ({ currentTarget, relatedTarget }) => {
         setHasFocus((has) => has && currentTarget.contains(relatedTarget));
@@ -5441,31 +5454,31 @@ var Message = memo(function Message2(properties) {
         properties.isNewDay && /* @__PURE__ */ a3("h2", { class: "day", children: dayOf(message.sent_at) }),
         properties.isFirstNew && /* @__PURE__ */ a3("h2", { class: "new", children: t3.newMessages }),
         /* @__PURE__ */ a3("article", { children: [
-          isGrouped || isSystem ? /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: momentOf(message.sent_at), children: timeOf2(message.sent_at) }) : /* @__PURE__ */ a3($, { children: [
-            /* @__PURE__ */ a3(PersonFace, { user: properties.senderId, fallback: name }),
+          isGrouped || isSystem ? /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: fullTimeOf(message.sent_at), children: timeOf2(message.sent_at) }) : /* @__PURE__ */ a3($, { children: [
+            /* @__PURE__ */ a3(UserAvatar, { user: properties.senderId, fallback: name }),
             /* @__PURE__ */ a3("header", { children: [
               /* @__PURE__ */ a3("strong", { title: `@${message.sender}`, children: name }),
               " ",
-              /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: momentOf(message.sent_at), children: timeOf2(message.sent_at) })
+              /* @__PURE__ */ a3("time", { dateTime: message.sent_at, title: fullTimeOf(message.sent_at), children: timeOf2(message.sent_at) })
             ] })
           ] }),
-          properties.answered && /* @__PURE__ */ a3(Answered, { message: properties.answered }),
+          properties.repliedTo && /* @__PURE__ */ a3(RepliedTo, { message: properties.repliedTo }),
           isStored && isEditing ? /* @__PURE__ */ a3(
             Editor,
             {
               text: message.text ?? "",
-              save: (text) => attempt(() => room.edit(message.seq, text)),
+              save: (text) => runAction(() => room.edit(message.seq, text)),
               close: () => {
                 setEditing(void 0);
               }
             }
-          ) : /* @__PURE__ */ a3(Text, { message, isGone }),
+          ) : /* @__PURE__ */ a3(Text, { message, isRedacted }),
           message.files && /* @__PURE__ */ a3(MessageFiles, { files: message.files }),
           message.state === "pending" && /* @__PURE__ */ a3("span", { class: "pending", role: "img", "aria-label": t3.sending }),
           message.state === "failed" && /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: [
             t3.notSent,
             " ",
-            explain(message.error),
+            errorText(message.error),
             " ",
             /* @__PURE__ */ a3(
               "button",
@@ -5498,50 +5511,50 @@ var Message = memo(function Message2(properties) {
             t3.replies(message.replies)
           ] }),
           readers !== void 0 && /* @__PURE__ */ a3(Readers, { users: readers.split("/") }),
-          isStored && !isGone && !isSystem && !isEditing && (isPointed || hasFocus) && /* @__PURE__ */ a3(MessageActions, { ...properties, message })
+          isStored && !isRedacted && !isSystem && !isEditing && (isHovered || hasFocus) && /* @__PURE__ */ a3(MessageActions, { ...properties, message })
         ] })
       ]
     }
   );
 });
-function Text({ message, isGone }) {
+function Text({ message, isRedacted }) {
   const { text = "", mentions } = message;
-  if (isGone) {
-    return /* @__PURE__ */ a3("p", { class: "text is-gone", children: t3.removed });
+  if (isRedacted) {
+    return /* @__PURE__ */ a3("p", { class: "text is-redacted", children: t3.removed });
   }
   if (text === "") {
     return null;
   }
-  const isCalled = mentions === "room" || (mentions?.includes(chat.me?.user ?? "") ?? false);
-  return /* @__PURE__ */ a3("p", { class: `text${isOnlyEmoji(text) ? " is-large" : ""}${isCalled ? " is-calling" : ""}`, children: [
-    piecesOf(text, mentions).map(
-      (piece) => piece.href !== void 0 ? /* @__PURE__ */ a3("a", { href: piece.href, target: "_blank", rel: "noopener noreferrer", children: piece.text }) : piece.isMention ? /* @__PURE__ */ a3("mark", { children: piece.text }) : piece.text
+  const isMentioned = mentions === "room" || (mentions?.includes(chat.me?.user ?? "") ?? false);
+  return /* @__PURE__ */ a3("p", { class: `text${isOnlyEmoji(text) ? " is-large" : ""}${isMentioned ? " mentions-me" : ""}`, children: [
+    segmentsOf(text, mentions).map(
+      (segment) => segment.href !== void 0 ? /* @__PURE__ */ a3("a", { href: segment.href, target: "_blank", rel: "noopener noreferrer", children: segment.text }) : segment.isMention ? /* @__PURE__ */ a3("mark", { children: segment.text }) : segment.text
     ),
-    message.state === "sent" && message.edited_at !== void 0 && /* @__PURE__ */ a3("small", { title: momentOf(message.edited_at), children: [
+    message.state === "sent" && message.edited_at !== void 0 && /* @__PURE__ */ a3("small", { title: fullTimeOf(message.edited_at), children: [
       " (",
       t3.edited,
       ")"
     ] })
   ] });
 }
-function Answered({ message }) {
+function RepliedTo({ message }) {
   const name = nameOf(message.state === "sent" ? message.sender_id : void 0, message.sender);
-  return /* @__PURE__ */ a3("small", { class: "answered", children: [
+  return /* @__PURE__ */ a3("small", { class: "replied-to", children: [
     t3.answerTo(name),
     ": ",
-    gistOf(message) || t3.removed
+    summaryOf(message) || t3.removed
   ] });
 }
-var FACES_MAX = 5;
+var AVATARS_MAX = 5;
 function Readers({ users }) {
   const label = t3.readBy(users.map((user) => nameOf(user, user)).join(", "));
   return /* @__PURE__ */ a3("span", { class: "readers", role: "img", "aria-label": label, title: label, children: [
-    users.slice(0, FACES_MAX).map((user) => /* @__PURE__ */ a3(PersonFace, { user, fallback: user }, user)),
-    users.length > FACES_MAX && `+${users.length - FACES_MAX}`
+    users.slice(0, AVATARS_MAX).map((user) => /* @__PURE__ */ a3(UserAvatar, { user, fallback: user }, user)),
+    users.length > AVATARS_MAX && `+${users.length - AVATARS_MAX}`
   ] });
 }
 
-// src/rows.ts
+// src/messages/rows.ts
 var GROUP_MS = 5 * 6e4;
 function rowsOf(messages, me, readTo) {
   let before;
@@ -5558,24 +5571,24 @@ function rowsOf(messages, me, readTo) {
   });
 }
 
-// src/messages.tsx
-var AHEAD = 800;
-var NEAR = 40;
+// src/messages/message-list.tsx
+var PRELOAD_PX = 800;
+var NEAR_END_PX = 40;
 var UNREAD_MAX = 40;
 var READERS_MAX = 100;
 function Messages({ room, thread, at, editing, setEditing }) {
   const box = _2(null);
   const list = _2(null);
-  const place = _2("end");
+  const anchor = _2("end");
   const lastOwn = _2(void 0);
-  const [isPlaced, setIsPlaced] = s2(false);
-  const [isBehind, setIsBehind] = s2(false);
+  const [isAnchored, setIsAnchored] = s2(false);
+  const [isScrolledUp, setIsScrolledUp] = s2(false);
   const [hasLoaded, setHasLoaded] = s2(false);
   const [hasFailed, setHasFailed] = s2(false);
   const [readTo, setReadTo] = s2(thread || room.unread === 0 ? void 0 : room.summary.read);
   const [loadedAt, setLoadedAt] = s2(void 0);
   const shownAt = _2(void 0);
-  const isSeeking = () => at !== void 0 && shownAt.current !== at;
+  const isJumpPending = () => at !== void 0 && shownAt.current !== at;
   const hadRead = _2(room.unread === 0);
   const { messages, hasNewer, isLoading } = thread ?? room;
   const hasOlder = !thread && room.hasOlder;
@@ -5593,18 +5606,18 @@ function Messages({ room, thread, at, editing, setEditing }) {
     );
   };
   const loadFirst = () => {
-    if (at !== void 0 && isSeeking()) {
+    if (at !== void 0 && isJumpPending()) {
       load(async () => {
         await loadAround(at, room, thread);
         setLoadedAt(at);
       });
     } else if (thread) {
       load(() => thread.load());
-    } else if (!messages.some(({ state }) => state === "sent") || hasNewer && !isPlaced) {
+    } else if (!messages.some(({ state }) => state === "sent") || hasNewer && !isAnchored) {
       const around = Math.max(room.summary.read, 1);
       load(async () => {
         await room.load(room.unread > UNREAD_MAX ? { around } : {});
-        setIsPlaced(false);
+        setIsAnchored(false);
       });
     }
     if (!thread && room.summary.member_count <= READERS_MAX) {
@@ -5616,24 +5629,24 @@ function Messages({ room, thread, at, editing, setEditing }) {
     setLoadedAt(void 0);
     loadFirst();
   }, [room, thread, at]);
-  const look = () => {
+  const updateView = () => {
     const [outer, items] = [box.current, list.current?.children];
-    if (!outer || !items || !isPlaced || isSeeking()) {
+    if (!outer || !items || !isAnchored || isJumpPending()) {
       return;
     }
     const { scrollTop, clientHeight, scrollHeight } = outer;
     const below = scrollHeight - scrollTop - clientHeight;
-    const isAtEnd = below < NEAR && !hasNewer;
+    const isAtEnd = below < NEAR_END_PX && !hasNewer;
     const inView = [...items].filter(
       (item) => item instanceof HTMLElement && item.offsetTop + item.offsetHeight > scrollTop && item.offsetTop < scrollTop + clientHeight
     );
     const [first] = inView;
-    place.current = isAtEnd || !first ? "end" : { key: first.dataset.key ?? "", top: first.offsetTop - scrollTop };
-    setIsBehind(!isAtEnd);
+    anchor.current = isAtEnd || !first ? "end" : { key: first.dataset.key ?? "", top: first.offsetTop - scrollTop };
+    setIsScrolledUp(!isAtEnd);
     if (!isLoading && !hasFailed) {
-      if (scrollTop < AHEAD && hasOlder) {
+      if (scrollTop < PRELOAD_PX && hasOlder) {
         load(() => room.loadOlder());
-      } else if (below < AHEAD && hasNewer) {
+      } else if (below < PRELOAD_PX && hasNewer) {
         load(() => (thread ?? room).loadNewer());
       }
     }
@@ -5645,45 +5658,45 @@ function Messages({ room, thread, at, editing, setEditing }) {
       }
     }
   };
-  const keepPlace = () => {
-    const [outer, kept] = [box.current, place.current];
-    if (outer && kept === "end") {
+  const restoreScroll = () => {
+    const [outer, saved] = [box.current, anchor.current];
+    if (outer && saved === "end") {
       outer.scrollTop = outer.scrollHeight;
-    } else if (outer && kept !== "end") {
-      const item = list.current?.querySelector(`[data-key="${CSS.escape(kept.key)}"]`);
-      outer.scrollTop = item ? item.offsetTop - kept.top : outer.scrollTop;
+    } else if (outer && saved !== "end") {
+      const item = list.current?.querySelector(`[data-key="${CSS.escape(saved.key)}"]`);
+      outer.scrollTop = item ? item.offsetTop - saved.top : outer.scrollTop;
     }
   };
   d2(() => {
     const last = messages.at(-1);
     if (last?.state === "pending" && last.key !== lastOwn.current) {
       lastOwn.current = last.key;
-      place.current = "end";
+      anchor.current = "end";
       setReadTo(void 0);
     }
-    if (!isPlaced && !isLoading && (messages.length > 0 || hasLoaded && hasOlder)) {
+    if (!isAnchored && !isLoading && (messages.length > 0 || hasLoaded && hasOlder)) {
       const firstNew = list.current?.querySelector(".is-first-new");
-      place.current = firstNew?.dataset.key === void 0 ? "end" : { key: firstNew.dataset.key, top: NEAR };
-      setIsPlaced(true);
+      anchor.current = firstNew?.dataset.key === void 0 ? "end" : { key: firstNew.dataset.key, top: NEAR_END_PX };
+      setIsAnchored(true);
     }
-    if (isSeeking() && loadedAt === at) {
+    if (isJumpPending() && loadedAt === at) {
       shownAt.current = at;
-      const sought = list.current?.querySelector(".is-sought");
-      if (sought) {
-        place.current = { key: sought.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
-        sought.focus({ preventScroll: true });
+      const target = list.current?.querySelector(".is-target");
+      if (target) {
+        anchor.current = { key: target.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
+        target.focus({ preventScroll: true });
       } else {
-        say(t3.messageGone);
+        showNotice(t3.messageGone);
       }
     }
-    keepPlace();
+    restoreScroll();
     if (room.unread === 0) {
       hadRead.current = true;
-    } else if (!thread && hadRead.current && (place.current !== "end" || !document.hasFocus())) {
+    } else if (!thread && hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
       hadRead.current = false;
       setReadTo(room.summary.read);
     }
-    look();
+    updateView();
   });
   y2(() => {
     if (isOnline && hasFailed) {
@@ -5691,42 +5704,42 @@ function Messages({ room, thread, at, editing, setEditing }) {
       loadFirst();
     }
   }, [isOnline, room, thread]);
-  const lookNow = _2(look);
-  lookNow.current = look;
+  const latestUpdateView = _2(updateView);
+  latestUpdateView.current = updateView;
   y2(() => {
-    const seen2 = () => {
-      lookNow.current();
+    const onVisible = () => {
+      latestUpdateView.current();
     };
-    const sizes = new ResizeObserver(keepPlace);
+    const sizes = new ResizeObserver(restoreScroll);
     for (const element of [box.current, list.current]) {
       if (element) {
         sizes.observe(element);
       }
     }
-    addEventListener("focus", seen2);
-    document.addEventListener("visibilitychange", seen2);
+    addEventListener("focus", onVisible);
+    document.addEventListener("visibilitychange", onVisible);
     return () => {
       sizes.disconnect();
-      removeEventListener("focus", seen2);
-      document.removeEventListener("visibilitychange", seen2);
+      removeEventListener("focus", onVisible);
+      document.removeEventListener("visibilitychange", onVisible);
     };
   }, []);
   const toNewest = () => {
-    place.current = "end";
+    anchor.current = "end";
     if (hasNewer && !thread) {
       load(() => room.load());
     }
-    keepPlace();
-    look();
+    restoreScroll();
+    updateView();
   };
   const isEmptyThread = thread && hasLoaded && messages.length === 0;
-  const isAtBeginning = !thread && !hasOlder && (isPlaced || hasLoaded);
+  const isAtBeginning = !thread && !hasOlder && (isAnchored || hasLoaded);
   const beginning = isEmptyThread ? t3.noReplies : isAtBeginning ? t3.beginning : "";
   const rows = rowsOf(messages, me, readTo);
   const readers = thread ? void 0 : readersOf(messages, room);
-  const answered3 = ({ reply_to }) => reply_to === void 0 ? void 0 : messages.find(({ seq }) => seq === reply_to);
+  const repliedTo = ({ reply_to }) => reply_to === void 0 ? void 0 : messages.find(({ seq }) => seq === reply_to);
   return /* @__PURE__ */ a3("div", { class: "messages", children: [
-    /* @__PURE__ */ a3("div", { class: "scrolls", ref: box, onScroll: look, children: [
+    /* @__PURE__ */ a3("div", { class: "scroll-area", ref: box, onScroll: updateView, children: [
       /* @__PURE__ */ a3("p", { class: "hint", role: "status", children: [
         hasFailed ? t3.loadFailed : isLoading ? t3.loading : beginning,
         hasFailed && /* @__PURE__ */ a3(
@@ -5742,27 +5755,27 @@ function Messages({ room, thread, at, editing, setEditing }) {
           }
         )
       ] }),
-      /* @__PURE__ */ a3("ol", { ref: list, "aria-label": t3.conversation, onKeyDown: moveWithin, onFocusIn: keepStop, children: rows.map((row, index) => /* @__PURE__ */ a3(
+      /* @__PURE__ */ a3("ol", { ref: list, "aria-label": t3.conversation, onKeyDown: moveFocus, onFocusIn: updateTabStop, children: rows.map((row, index) => /* @__PURE__ */ a3(
         Message,
         {
           ...row,
           room,
           isInThread: thread !== void 0,
-          isStop: index === rows.length - 1,
+          isTabStop: index === rows.length - 1,
           isMine: row.senderId === me,
-          mayRemove: row.senderId === me || moderates(room),
+          mayRemove: row.senderId === me || canModerate(room),
           name: nameOf(row.senderId, row.message.sender),
           avatar: row.senderId === void 0 ? void 0 : chat.person(row.senderId)?.avatar,
-          isSought: at !== void 0 && row.message.seq === at,
+          isTarget: at !== void 0 && row.message.seq === at,
           isEditing: row.message.seq !== void 0 && row.message.seq === editing,
           setEditing,
           readers: readers?.get(row.message.key),
-          answered: answered3(row.message)
+          repliedTo: repliedTo(row.message)
         },
         row.message.key
       )) })
     ] }),
-    isBehind && isPlaced && /* @__PURE__ */ a3("button", { class: "to-newest", type: "button", "aria-label": t3.toNewest, title: t3.toNewest, onClick: toNewest, children: [
+    isScrolledUp && isAnchored && /* @__PURE__ */ a3("button", { class: "to-newest", type: "button", "aria-label": t3.toNewest, title: t3.toNewest, onClick: toNewest, children: [
       room.unread > 0 && !thread && /* @__PURE__ */ a3("span", { children: t3.unread(room.unread) }),
       /* @__PURE__ */ a3(Icon, { name: "down" })
     ] })
@@ -5789,14 +5802,14 @@ function readersOf(messages, room) {
   return readers;
 }
 
-// src/invitations.tsx
+// src/rooms/invitations.tsx
 async function invite(room, user) {
   try {
     await chat.quorate.put("/v1/rooms/{room}/invitations/{user}", { path: { room, user } });
-    say(t3.invited(user));
+    showNotice(t3.invited(user));
   } catch (error) {
     const isUnknown = error instanceof QuorateError && error.code === "not_found";
-    say(isUnknown ? t3.noSuchPerson(user) : t3.notInvited(user, explain(error)));
+    showNotice(isUnknown ? t3.noSuchPerson(user) : t3.notInvited(user, errorText(error)));
   }
 }
 function Invitations() {
@@ -5816,9 +5829,9 @@ function Invitations() {
             class: "main",
             type: "button",
             "aria-label": t3.joinRoom(title),
-            onClick: () => void attempt(async () => {
+            onClick: () => void runAction(async () => {
               await chat.join(room);
-              go({ page: "room", room });
+              navigate({ page: "room", room });
             }),
             children: t3.join
           }
@@ -5828,7 +5841,7 @@ function Invitations() {
           {
             type: "button",
             "aria-label": t3.declineRoom(title),
-            onClick: () => void attempt(() => chat.decline(room)),
+            onClick: () => void runAction(() => chat.decline(room)),
             children: t3.decline
           }
         )
@@ -5837,8 +5850,8 @@ function Invitations() {
   ] });
 }
 
-// src/panel.tsx
-function Panel({ room, title, children }) {
+// src/rooms/side-panel.tsx
+function SidePanel({ room, title, children }) {
   const panel = _2(null);
   d2(() => {
     if (!panel.current?.contains(document.activeElement)) {
@@ -5857,39 +5870,39 @@ function Panel({ room, title, children }) {
   ] });
 }
 
-// src/people-panel.tsx
-function PeoplePanel({ room, members }) {
+// src/rooms/members-panel.tsx
+function MembersPanel({ room, members }) {
   const { kind, muted = false } = room.summary;
   const submit = (event) => {
     event.preventDefault();
     const form = event.currentTarget;
-    const user = typed(form, "user").trim();
+    const user = fieldValue(form, "user").trim();
     void invite(room.name, user).then(() => {
       form.reset();
     });
   };
-  const write = (user) => void attempt(async () => {
+  const write = (user) => void runAction(async () => {
     const { name } = await chat.direct(user);
-    go({ page: "room", room: name });
+    navigate({ page: "room", room: name });
   });
   const leave = () => {
-    const act = () => void attempt(() => room.leave());
-    open(/* @__PURE__ */ a3(Confirm, { question: t3.leaveQuestion(titleOf(room)), yes: t3.leave, act }));
+    const onConfirm = () => void runAction(() => room.leave());
+    open(/* @__PURE__ */ a3(Confirm, { question: t3.leaveQuestion(titleOf(room)), confirmLabel: t3.leave, onConfirm }));
   };
-  return /* @__PURE__ */ a3(Panel, { room, title: t3.peopleHere, children: [
-    kind !== "direct" && moderates(room) && /* @__PURE__ */ a3("form", { class: "beside", onSubmit: submit, children: [
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.peopleHere, children: [
+    kind !== "direct" && canModerate(room) && /* @__PURE__ */ a3("form", { class: "beside", onSubmit: submit, children: [
       /* @__PURE__ */ a3("label", { children: [
         t3.inviteWhom,
         /* @__PURE__ */ a3("input", { name: "user", required: true, autocomplete: "off", autocapitalize: "none", spellcheck: false })
       ] }),
       /* @__PURE__ */ a3("button", { type: "submit", children: t3.invite })
     ] }),
-    /* @__PURE__ */ a3("ul", { class: "people scrolls", children: members.map(({ user, role }) => /* @__PURE__ */ a3("li", { children: [
+    /* @__PURE__ */ a3("ul", { class: "people scroll-area", children: members.map(({ user, role }) => /* @__PURE__ */ a3("li", { children: [
       /* @__PURE__ */ a3("span", { class: "with-presence", children: [
-        /* @__PURE__ */ a3(PersonFace, { user, fallback: user }),
+        /* @__PURE__ */ a3(UserAvatar, { user, fallback: user }),
         /* @__PURE__ */ a3(Presence, { user })
       ] }),
-      /* @__PURE__ */ a3(PersonName, { user }),
+      /* @__PURE__ */ a3(UserName, { user }),
       /* @__PURE__ */ a3("small", { children: t3.roles[role] }),
       user !== chat.me?.user && kind !== "direct" && /* @__PURE__ */ a3(
         "button",
@@ -5905,19 +5918,19 @@ function PeoplePanel({ room, members }) {
       )
     ] }, user)) }),
     /* @__PURE__ */ a3("div", { class: "choices", children: [
-      /* @__PURE__ */ a3("button", { type: "button", onClick: () => void attempt(() => room.mute(!muted)), children: muted ? t3.unmute : t3.mute }),
+      /* @__PURE__ */ a3("button", { type: "button", onClick: () => void runAction(() => room.mute(!muted)), children: muted ? t3.unmute : t3.mute }),
       kind !== "direct" && /* @__PURE__ */ a3("button", { type: "button", onClick: leave, children: t3.leave })
     ] })
   ] });
 }
 
-// src/unsent.ts
-var answered2 = /* @__PURE__ */ new WeakMap();
-function noteAnswer(room, thread) {
-  answered2.set(room, (answered2.get(room) ?? /* @__PURE__ */ new Set()).add(thread));
+// src/messages/unsent.ts
+var repliedThreads = /* @__PURE__ */ new WeakMap();
+function trackReply(room, thread) {
+  repliedThreads.set(room, (repliedThreads.get(room) ?? /* @__PURE__ */ new Set()).add(thread));
 }
 function hasUnsent(room) {
-  const threads = [...answered2.get(room) ?? []].map((seq) => room.thread(seq));
+  const threads = [...repliedThreads.get(room) ?? []].map((seq) => room.thread(seq));
   return [room, ...threads].some(({ messages }) => messages.some(({ state }) => state !== "sent"));
 }
 addEventListener("beforeunload", (event) => {
@@ -5926,19 +5939,19 @@ addEventListener("beforeunload", (event) => {
   }
 });
 
-// src/threads.tsx
+// src/messages/threads.tsx
 function ThreadPanel({ room, seq, at, members }) {
   const thread = room.thread(seq);
   useStore(thread);
   const [editing, setEditing] = s2(void 0);
   const { root } = thread;
-  return /* @__PURE__ */ a3(Panel, { room, title: t3.thread, children: [
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.thread, children: [
     root && /* @__PURE__ */ a3("blockquote", { children: [
-      /* @__PURE__ */ a3(PersonFace, { user: root.sender_id, fallback: root.sender }),
+      /* @__PURE__ */ a3(UserAvatar, { user: root.sender_id, fallback: root.sender }),
       /* @__PURE__ */ a3("p", { children: [
         /* @__PURE__ */ a3("strong", { children: nameOf(root.sender_id, root.sender) }),
         " ",
-        /* @__PURE__ */ a3("time", { dateTime: root.sent_at, children: shortly(root.sent_at) })
+        /* @__PURE__ */ a3("time", { dateTime: root.sent_at, children: shortTimeOf(root.sent_at) })
       ] }),
       /* @__PURE__ */ a3("p", { class: "text", children: root.redacted_at === void 0 ? root.text : t3.removed }),
       root.files && /* @__PURE__ */ a3(MessageFiles, { files: root.files })
@@ -5947,13 +5960,13 @@ function ThreadPanel({ room, seq, at, members }) {
     /* @__PURE__ */ a3(
       Composer,
       {
-        place: `${room.name}/${seq}`,
+        draftId: `${room.name}/${seq}`,
         label: t3.replyHere,
         members,
-        mayCallAll: moderates(room),
+        mayMentionAll: canModerate(room),
         send: (message) => {
-          noteAnswer(room, seq);
-          void attempt(() => thread.send(message));
+          trackReply(room, seq);
+          void runAction(() => thread.send(message));
         },
         type: (isTyping) => {
           room.setTyping(isTyping);
@@ -5978,7 +5991,7 @@ function ThreadList({ room }) {
   y2(() => {
     const load = () => {
       threadsOf(room.name).then(setThreads, (error) => {
-        setProblem(explain(error));
+        setProblem(errorText(error));
       });
     };
     load();
@@ -5988,25 +6001,25 @@ function ThreadList({ room }) {
       }
     });
   }, [room]);
-  return /* @__PURE__ */ a3(Panel, { room, title: t3.threads, children: /* @__PURE__ */ a3("div", { class: "scrolls", children: [
+  return /* @__PURE__ */ a3(SidePanel, { room, title: t3.threads, children: /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
     !threads && /* @__PURE__ */ a3("p", { class: "hint", children: problem || t3.loading }),
     threads?.length === 0 && /* @__PURE__ */ a3("p", { class: "hint", children: t3.noThreads }),
     /* @__PURE__ */ a3("ul", { class: "threads", children: threads?.map(({ message, replies, unread }) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room: room.name, side: message.seq }), children: [
-      /* @__PURE__ */ a3(PersonFace, { user: message.sender_id, fallback: message.sender }),
+      /* @__PURE__ */ a3(UserAvatar, { user: message.sender_id, fallback: message.sender }),
       /* @__PURE__ */ a3("strong", { children: nameOf(message.sender_id, message.sender) }),
-      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? gistOf(message) : t3.removed }),
+      /* @__PURE__ */ a3("span", { class: "last", children: message.redacted_at === void 0 ? summaryOf(message) : t3.removed }),
       /* @__PURE__ */ a3("small", { children: t3.replies(replies) }),
       unread > 0 && /* @__PURE__ */ a3("span", { class: "badge", role: "img", "aria-label": t3.unread(unread), children: unread })
     ] }) }, message.seq)) })
   ] }) });
 }
 
-// src/typing.tsx
+// src/messages/typing.tsx
 function Typing({ names }) {
   return /* @__PURE__ */ a3("p", { class: "typing", children: names.length > 0 && /* @__PURE__ */ a3("span", { children: t3.typing(names.map((name) => nameOf(name, name))) }) });
 }
 
-// src/room-view.tsx
+// src/rooms/room-view.tsx
 function RoomView({ name, side, at }) {
   useStore(chat);
   const room = chat.room(name);
@@ -6020,10 +6033,10 @@ function ClosedRoom({ name }) {
   const code = problem instanceof QuorateError ? problem.code : void 0;
   const mayJoin = code === "not_a_member";
   return /* @__PURE__ */ a3("main", { class: "empty", "aria-label": name, children: [
-    /* @__PURE__ */ a3("p", { children: problem === void 0 ? t3.loading : mayJoin ? t3.notInRoom(name) : code === "not_found" ? t3.noSuchRoom(name) : explain(problem) }),
+    /* @__PURE__ */ a3("p", { children: problem === void 0 ? t3.loading : mayJoin ? t3.notInRoom(name) : code === "not_found" ? t3.noSuchRoom(name) : errorText(problem) }),
     problem !== void 0 && /* @__PURE__ */ a3("div", { class: "choices", children: [
       /* @__PURE__ */ a3("a", { class: "button", href: hrefOf({ page: "home" }), children: t3.back }),
-      mayJoin && /* @__PURE__ */ a3("button", { class: "main", type: "button", onClick: () => void attempt(() => chat.join(name)), children: t3.join })
+      mayJoin && /* @__PURE__ */ a3("button", { class: "main", type: "button", onClick: () => void runAction(() => chat.join(name)), children: t3.join })
     ] })
   ] });
 }
@@ -6032,7 +6045,7 @@ function OpenRoom({ room, side, at }) {
   const members = useMembers(room.name);
   const [editing, setEditing] = s2(void 0);
   const title = titleOf(room);
-  const isWhole = members.length > 0 && members.length < MEMBERS_MAX;
+  const hasAllMembers = members.length > 0 && members.length < MEMBERS_MAX;
   const here = { page: "room", room: room.name };
   const toggle = (to) => hrefOf({ ...here, side: side === to ? void 0 : to });
   const editLast = () => {
@@ -6045,16 +6058,16 @@ function OpenRoom({ room, side, at }) {
     /* @__PURE__ */ a3("main", { class: "conversation", "aria-label": title, children: [
       /* @__PURE__ */ a3("header", { children: [
         /* @__PURE__ */ a3("a", { class: "plain back", href: hrefOf({ page: "home" }), "aria-label": t3.back, children: /* @__PURE__ */ a3(Icon, { name: "back" }) }),
-        /* @__PURE__ */ a3(RoomFace, { room }),
+        /* @__PURE__ */ a3(RoomAvatar, { room }),
         /* @__PURE__ */ a3("div", { class: "title", children: [
           /* @__PURE__ */ a3("h1", { children: title }),
-          /* @__PURE__ */ a3("small", { children: room.peer === void 0 ? t3.members(isWhole ? members.length : room.summary.member_count) : t3[chat.presence(room.peer)?.state ?? "offline"] })
+          /* @__PURE__ */ a3("small", { children: room.peer === void 0 ? t3.members(hasAllMembers ? members.length : room.summary.member_count) : t3[chat.presence(room.peer)?.state ?? "offline"] })
         ] }),
         /* @__PURE__ */ a3(
           "a",
           {
             class: "plain",
-            href: hrefOf({ page: "search", question: { room: room.name } }),
+            href: hrefOf({ page: "search", query: { room: room.name } }),
             "aria-label": t3.searchHere,
             title: t3.searchHere,
             children: /* @__PURE__ */ a3(Icon, { name: "find" })
@@ -6076,11 +6089,11 @@ function OpenRoom({ room, side, at }) {
       /* @__PURE__ */ a3(
         Composer,
         {
-          place: room.name,
+          draftId: room.name,
           label: room.peer === void 0 ? t3.messageTo(title) : t3.messageToPerson(title),
           members,
-          mayCallAll: moderates(room),
-          send: (message) => void attempt(() => room.send(message)),
+          mayMentionAll: canModerate(room),
+          send: (message) => void runAction(() => room.send(message)),
           type: (isTyping) => {
             room.setTyping(isTyping);
           },
@@ -6088,7 +6101,7 @@ function OpenRoom({ room, side, at }) {
         }
       )
     ] }),
-    side === "people" && /* @__PURE__ */ a3(PeoplePanel, { room, members }),
+    side === "people" && /* @__PURE__ */ a3(MembersPanel, { room, members }),
     side === "threads" && /* @__PURE__ */ a3(ThreadList, { room }),
     typeof side === "number" && /* @__PURE__ */ a3(ThreadPanel, { room, seq: side, at, members }, side)
   ] });
@@ -6098,28 +6111,28 @@ function OpenRoom({ room, side, at }) {
 var PAUSE_MS = 250;
 var PAGE3 = 25;
 var keyOf2 = ({ room, message }) => `${room}/${message.seq}`;
-function useResults(question) {
+function useResults(query) {
   const [state, setState] = s2({});
-  const asking = _2(void 0);
+  const request = _2(void 0);
   const pause = _2(void 0);
-  const words = question.q?.trim() ?? "";
+  const words = query.q?.trim() ?? "";
   const stop = () => {
     clearTimeout(pause.current);
-    asking.current?.abort();
+    request.current?.abort();
   };
   const load = (before) => {
     stop();
     if (words === "") {
       return;
     }
-    asking.current = new AbortController();
-    const { signal } = asking.current;
+    request.current = new AbortController();
+    const { signal } = request.current;
     setState({ found: before, isLoading: true });
-    void chat.search(words, { ...optionsOf(question), cursor: before?.next_cursor, signal }).then(
-      (page) => ({ found: before ? joined(before, page) : page }),
+    void chat.search(words, { ...optionsOf(query), cursor: before?.next_cursor, signal }).then(
+      (page) => ({ found: before ? appendPage(before, page) : page }),
       (error) => (
         // A partly typed sender name gives `not_found`. Show that as no results.
-        error instanceof QuorateError && error.code === "not_found" ? { found: { results: [], complete: true } } : { found: before, problem: explain(error) }
+        error instanceof QuorateError && error.code === "not_found" ? { found: { results: [], complete: true } } : { found: before, problem: errorText(error) }
       )
     ).then((next) => {
       if (!signal.aborted) {
@@ -6131,10 +6144,10 @@ function useResults(question) {
     setState({ isLoading: words !== "" });
     pause.current = setTimeout(load, PAUSE_MS);
     return stop;
-  }, [JSON.stringify(question)]);
+  }, [JSON.stringify(query)]);
   return { ...state, load };
 }
-function joined(before, page) {
+function appendPage(before, page) {
   const results = new Map([...before.results, ...page.results].map((result) => [keyOf2(result), result]));
   return { ...page, results: [...results.values()], complete: before.complete && page.complete };
 }
@@ -6155,26 +6168,23 @@ function localTime(day, time) {
 
 // src/search/view.tsx
 var SHOWN_MAX = 500;
-function SearchView({ question }) {
+function SearchView({ query }) {
   const words = _2(null);
   const list = _2(null);
-  const { found, isLoading = false, problem, load } = useResults(question);
-  const [hasFilters] = s2(!isTouched() || Object.keys(question).some((name) => name !== "q"));
+  const { found, isLoading = false, problem, load } = useResults(query);
+  const [hasFilters] = s2(!isTouchDevice() || Object.keys(query).some((name) => name !== "q"));
   const results = found?.results ?? [];
   const hasMore = found?.next_cursor !== void 0;
-  const rooms = /* @__PURE__ */ new Set([
-    ...chat.rooms.map(({ name }) => name),
-    ...question.room === void 0 ? [] : [question.room]
-  ]);
+  const rooms = /* @__PURE__ */ new Set([...chat.rooms.map(({ name }) => name), ...query.room === void 0 ? [] : [query.room]]);
   d2(() => {
-    if (!isTouched() || question.q === void 0) {
+    if (!isTouchDevice() || query.q === void 0) {
       words.current?.focus();
     }
   }, []);
   const field = (name) => ({
-    value: question[name] ?? "",
+    value: query[name] ?? "",
     onInput: ({ currentTarget }) => {
-      replace({ page: "search", question: { ...question, [name]: currentTarget.value } });
+      replace({ page: "search", query: { ...query, [name]: currentTarget.value } });
     }
   });
   const count = results.length === 0 && !hasMore ? t3.nothingFound : t3.resultCount(results.length);
@@ -6184,12 +6194,12 @@ function SearchView({ question }) {
         "a",
         {
           class: "plain back",
-          href: hrefOf(question.room === void 0 ? { page: "home" } : { page: "room", room: question.room }),
+          href: hrefOf(query.room === void 0 ? { page: "home" } : { page: "room", room: query.room }),
           "aria-label": t3.back,
           children: /* @__PURE__ */ a3(Icon, { name: "back" })
         }
       ),
-      /* @__PURE__ */ a3("h1", { class: "only-heard", children: t3.search }),
+      /* @__PURE__ */ a3("h1", { class: "visually-hidden", children: t3.search }),
       /* @__PURE__ */ a3(
         "input",
         {
@@ -6212,7 +6222,7 @@ function SearchView({ question }) {
         }
       )
     ] }),
-    /* @__PURE__ */ a3("div", { class: "scrolls", children: [
+    /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
       /* @__PURE__ */ a3("details", { open: hasFilters, children: [
         /* @__PURE__ */ a3("summary", { children: t3.filters }),
         /* @__PURE__ */ a3("div", { class: "filters", children: [
@@ -6259,7 +6269,7 @@ function SearchView({ question }) {
           }
         )
       ] }),
-      /* @__PURE__ */ a3("ol", { ref: list, class: "results", "aria-label": t3.results, onKeyDown: moveWithin, onFocusIn: keepStop, children: results.map((result, index) => /* @__PURE__ */ a3(Result, { result, isStop: index === 0 }, keyOf2(result))) }),
+      /* @__PURE__ */ a3("ol", { ref: list, class: "results", "aria-label": t3.results, onKeyDown: moveFocus, onFocusIn: updateTabStop, children: results.map((result, index) => /* @__PURE__ */ a3(Result, { result, isTabStop: index === 0 }, keyOf2(result))) }),
       /* @__PURE__ */ a3("p", { class: "hint", children: [
         /* @__PURE__ */ a3("span", { role: "status", children: problem ?? (isLoading ? t3.searching : found ? count : t3.searchHint) }),
         " ",
@@ -6278,10 +6288,13 @@ function SearchView({ question }) {
     ] })
   ] });
 }
-function Result({ result: { room, message, excerpt }, isStop }) {
+function Result({
+  result: { room, message, excerpt },
+  isTabStop
+}) {
   const { seq, thread, sender, sender_id, sent_at } = message;
-  return /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room, side: thread, at: seq }), tabIndex: isStop ? 0 : -1, "data-item": true, children: [
-    /* @__PURE__ */ a3(PersonFace, { user: sender_id, fallback: sender }),
+  return /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3("a", { href: hrefOf({ page: "room", room, side: thread, at: seq }), tabIndex: isTabStop ? 0 : -1, "data-item": true, children: [
+    /* @__PURE__ */ a3(UserAvatar, { user: sender_id, fallback: sender }),
     /* @__PURE__ */ a3("p", { children: [
       /* @__PURE__ */ a3("strong", { children: nameOf(sender_id, sender) }),
       " ",
@@ -6289,14 +6302,14 @@ function Result({ result: { room, message, excerpt }, isStop }) {
         roomTitle(room),
         " · ",
         thread !== void 0 && `${t3.thread} · `,
-        /* @__PURE__ */ a3("time", { dateTime: sent_at, title: momentOf(sent_at), children: [
+        /* @__PURE__ */ a3("time", { dateTime: sent_at, title: fullTimeOf(sent_at), children: [
           dayOf(sent_at),
           " ",
           timeOf2(sent_at)
         ] })
       ] })
     ] }),
-    /* @__PURE__ */ a3("p", { class: "excerpt", children: excerpt.length === 0 ? gistOf(message) : excerpt.map(({ text, match }) => match ? /* @__PURE__ */ a3("mark", { children: text }) : text) })
+    /* @__PURE__ */ a3("p", { class: "excerpt", children: excerpt.length === 0 ? summaryOf(message) : excerpt.map(({ text, match }) => match ? /* @__PURE__ */ a3("mark", { children: text }) : text) })
   ] }) });
 }
 function roomTitle(name) {
@@ -6304,8 +6317,8 @@ function roomTitle(name) {
   return room ? titleOf(room) : name;
 }
 
-// src/room-link.tsx
-function RoomLink({ room, isOpen = false, isStop = true }) {
+// src/rooms/room-link.tsx
+function RoomLink({ room, isOpen = false, isTabStop = true }) {
   const { last_message: last, muted = false } = room.summary;
   const isNew = room.unread > 0 && !muted;
   return /* @__PURE__ */ a3(
@@ -6314,13 +6327,13 @@ function RoomLink({ room, isOpen = false, isStop = true }) {
       class: isNew ? "room is-new" : "room",
       href: hrefOf({ page: "room", room: room.name }),
       "aria-current": isOpen ? "page" : void 0,
-      tabIndex: isStop ? 0 : -1,
+      tabIndex: isTabStop ? 0 : -1,
       "data-item": true,
       children: [
-        /* @__PURE__ */ a3(RoomFace, { room }),
+        /* @__PURE__ */ a3(RoomAvatar, { room }),
         /* @__PURE__ */ a3("span", { class: "title", children: titleOf(room) }),
-        last && /* @__PURE__ */ a3("time", { dateTime: last.sent_at, title: momentOf(last.sent_at), children: shortly(last.sent_at) }),
-        /* @__PURE__ */ a3("span", { class: "last", children: lastWords(room) }),
+        last && /* @__PURE__ */ a3("time", { dateTime: last.sent_at, title: fullTimeOf(last.sent_at), children: shortTimeOf(last.sent_at) }),
+        /* @__PURE__ */ a3("span", { class: "last", children: lastMessagePreview(room) }),
         /* @__PURE__ */ a3("span", { class: "badges", children: [
           muted && /* @__PURE__ */ a3("span", { role: "img", "aria-label": t3.muted, children: /* @__PURE__ */ a3(Icon, { name: "muted" }) }),
           room.mentions > 0 && /* @__PURE__ */ a3("span", { class: "badge is-mention", role: "img", "aria-label": t3.mentions(room.mentions), children: "@" }),
@@ -6330,42 +6343,42 @@ function RoomLink({ room, isOpen = false, isStop = true }) {
     }
   );
 }
-function lastWords(room) {
+function lastMessagePreview(room) {
   const last = room.summary.last_message;
   if (!last) {
     return "";
   }
-  const text = last.redacted_at === void 0 ? gistOf(last) : t3.removed;
+  const text = last.redacted_at === void 0 ? summaryOf(last) : t3.removed;
   const isMine = last.sender_id === chat.me?.id;
   const who = isMine ? t3.you : nameOf(last.sender_id, last.sender);
   return room.peer !== void 0 && !isMine ? text : `${who}: ${text}`;
 }
 
-// src/find.tsx
+// src/rooms/find.tsx
 var PAUSE_MS2 = 200;
-var FOUND_MAX2 = 20;
+var FOUND_MAX = 20;
 var PAGES_MAX = 20;
 async function find(text, signal) {
   const rooms = [];
-  const named2 = text === "" ? void 0 : chat.quorate.get("/v1/users", { query: { name: [text] }, signal });
-  const people = named2?.then(({ users }) => users).catch(() => []);
+  const named = text === "" ? void 0 : chat.quorate.get("/v1/users", { query: { name: [text] }, signal });
+  const people = named?.then(({ users }) => users).catch(() => []);
   let cursor;
-  for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX2; page += 1) {
+  for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {
     const query = { public: "true", limit: 100, cursor, ...text === "" ? {} : { q: text } };
-    const answer = await chat.quorate.get("/v1/rooms", { query, signal });
-    rooms.push(...answer.rooms.filter(({ room }) => !chat.room(room)));
-    cursor = answer.next_cursor;
+    const response = await chat.quorate.get("/v1/rooms", { query, signal });
+    rooms.push(...response.rooms.filter(({ room }) => !chat.room(room)));
+    cursor = response.next_cursor;
     if (cursor === void 0) {
       break;
     }
   }
-  return { rooms: rooms.slice(0, FOUND_MAX2), people: await people ?? [] };
+  return { rooms: rooms.slice(0, FOUND_MAX), people: await people ?? [] };
 }
 function Find({ isOpen, setIsOpen }) {
   const field = _2(null);
   const [text, setText] = s2("");
   const [found, setFound] = s2(void 0);
-  const wanted = text.trim();
+  const searchText = text.trim();
   y2(() => {
     setFound(void 0);
     if (!isOpen) {
@@ -6374,29 +6387,29 @@ function Find({ isOpen, setIsOpen }) {
     const search2 = new AbortController();
     const timer = setTimeout(
       () => {
-        find(wanted, search2.signal).then(setFound, (error) => {
+        find(searchText, search2.signal).then(setFound, (error) => {
           if (!search2.signal.aborted) {
-            setFound(explain(error));
+            setFound(errorText(error));
           }
         });
       },
-      wanted === "" ? 0 : PAUSE_MS2
+      searchText === "" ? 0 : PAUSE_MS2
     );
     return () => {
       clearTimeout(timer);
       search2.abort();
     };
-  }, [wanted, isOpen]);
+  }, [searchText, isOpen]);
   const close2 = () => {
     setText("");
     setIsOpen(false);
   };
   const leave = ({ currentTarget, relatedTarget }) => {
-    if (wanted === "" && relatedTarget instanceof Node && !currentTarget.contains(relatedTarget)) {
+    if (searchText === "" && relatedTarget instanceof Node && !currentTarget.contains(relatedTarget)) {
       close2();
     }
   };
-  const press = (event) => {
+  const handleKeyDown = (event) => {
     if (isComposing(event)) {
       return;
     }
@@ -6408,20 +6421,20 @@ function Find({ isOpen, setIsOpen }) {
       event.preventDefault();
       event.currentTarget.querySelector("[data-item]")?.focus();
     } else {
-      moveWithin(event);
+      moveFocus(event);
     }
   };
   const open2 = (work) => {
-    void attempt(async () => {
+    void runAction(async () => {
       const room = await work();
       close2();
-      go({ page: "room", room: room.name });
+      navigate({ page: "room", room: room.name });
     });
   };
-  const needle = wanted.toLowerCase();
-  const own = needle === "" ? [] : chat.rooms.filter((room) => isLike(needle, room.name, titleOf(room)));
+  const needle = searchText.toLowerCase();
+  const own = needle === "" ? [] : chat.rooms.filter((room) => matchesAny(needle, room.name, titleOf(room)));
   const { rooms, people } = typeof found === "object" ? found : { rooms: [], people: [] };
-  return /* @__PURE__ */ a3("search", { class: isOpen ? "find is-open" : "find", onKeyDown: press, onFocusOut: leave, children: [
+  return /* @__PURE__ */ a3("search", { class: isOpen ? "find is-open" : "find", onKeyDown: handleKeyDown, onFocusOut: leave, children: [
     /* @__PURE__ */ a3(
       "input",
       {
@@ -6439,10 +6452,10 @@ function Find({ isOpen, setIsOpen }) {
         }
       }
     ),
-    isOpen && /* @__PURE__ */ a3("div", { class: "scrolls", children: [
+    isOpen && /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
       own.length > 0 && /* @__PURE__ */ a3("section", { "aria-label": t3.yourRooms, children: [
         /* @__PURE__ */ a3("h2", { children: t3.yourRooms }),
-        /* @__PURE__ */ a3("ul", { class: "rooms", onClick: close2, children: own.slice(0, FOUND_MAX2).map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room }) }, room.name)) })
+        /* @__PURE__ */ a3("ul", { class: "rooms", onClick: close2, children: own.slice(0, FOUND_MAX).map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room }) }, room.name)) })
       ] }),
       people.length > 0 && /* @__PURE__ */ a3("section", { "aria-label": t3.people, children: [
         /* @__PURE__ */ a3("h2", { children: t3.people }),
@@ -6457,7 +6470,7 @@ function Find({ isOpen, setIsOpen }) {
               open2(() => chat.direct(user));
             },
             children: [
-              /* @__PURE__ */ a3(PersonFace, { user: id, fallback: display_name }),
+              /* @__PURE__ */ a3(UserAvatar, { user: id, fallback: display_name }),
               /* @__PURE__ */ a3("span", { class: "title", children: display_name }),
               /* @__PURE__ */ a3("small", { children: [
                 "@",
@@ -6496,15 +6509,15 @@ function Find({ isOpen, setIsOpen }) {
     ] })
   ] });
 }
-function isLike(needle, ...names) {
+function matchesAny(needle, ...names) {
   return names.some((name) => name.toLowerCase().includes(needle));
 }
 
-// src/new-room.tsx
+// src/rooms/new-room.tsx
 function roomOf(form) {
-  const title = typed(form, "title").trim();
+  const title = fieldValue(form, "title").trim();
   const room = title.toLowerCase().replace(/[\s/]+/gu, "-");
-  const kind = typed(form, "kind") === "public" ? "public" : "group";
+  const kind = fieldValue(form, "kind") === "public" ? "public" : "group";
   return { room, kind, ...title === room ? {} : { title } };
 }
 function NewRoom() {
@@ -6512,15 +6525,15 @@ function NewRoom() {
   const submit = async (event) => {
     event.preventDefault();
     const room = roomOf(event.currentTarget);
-    const people = typed(event.currentTarget, "people").split(/[\s,，、]+/u).filter((user) => user !== "");
+    const people = fieldValue(event.currentTarget, "people").split(/[\s,，、]+/u).filter((user) => user !== "");
     try {
       await chat.create(room);
     } catch (error) {
-      setProblem(explain(error));
+      setProblem(errorText(error));
       return;
     }
     close();
-    go({ page: "room", room: room.room });
+    navigate({ page: "room", room: room.room });
     for (const user of people) {
       await invite(room.room, user);
     }
@@ -6555,9 +6568,9 @@ function NewRoom() {
   ] }) });
 }
 
-// src/files/avatar-choice.tsx
+// src/files/avatar-picker.tsx
 var SIDE2 = 256;
-function AvatarChoice() {
+function AvatarPicker() {
   useStore(chat);
   const chooser = _2(null);
   const [isBusy, setIsBusy] = s2(false);
@@ -6567,15 +6580,15 @@ function AvatarChoice() {
     setProblem("");
     setIsBusy(true);
     try {
-      const avatar = picture ? (await chat.files.upload(await squareOf(picture))).id : null;
+      const avatar = picture ? (await chat.files.upload(await cropToSquare(picture))).id : null;
       await chat.quorate.patch("/v1/users/{user}", { path: { user }, body: { avatar } });
     } catch (error) {
-      setProblem(error instanceof DOMException ? t3.notAPicture : explainUpload(error));
+      setProblem(error instanceof DOMException ? t3.notAPicture : uploadErrorText(error));
     }
     setIsBusy(false);
   };
-  return /* @__PURE__ */ a3("div", { class: "avatar-choice", children: [
-    /* @__PURE__ */ a3(PersonFace, { user: id, fallback: user }),
+  return /* @__PURE__ */ a3("div", { class: "avatar-picker", children: [
+    /* @__PURE__ */ a3(UserAvatar, { user: id, fallback: user }),
     /* @__PURE__ */ a3(
       "input",
       {
@@ -6599,18 +6612,18 @@ function AvatarChoice() {
     /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
   ] });
 }
-async function squareOf(picture) {
-  const whole = await createImageBitmap(picture);
-  const side = Math.min(whole.width, whole.height);
+async function cropToSquare(picture) {
+  const bitmap = await createImageBitmap(picture);
+  const side = Math.min(bitmap.width, bitmap.height);
   const canvas = new OffscreenCanvas(SIDE2, SIDE2);
-  const pen = canvas.getContext("2d");
-  if (pen) {
-    pen.fillStyle = "white";
-    pen.fillRect(0, 0, SIDE2, SIDE2);
-    pen.imageSmoothingQuality = "high";
-    pen.drawImage(whole, (whole.width - side) / 2, (whole.height - side) / 2, side, side, 0, 0, SIDE2, SIDE2);
+  const context = canvas.getContext("2d");
+  if (context) {
+    context.fillStyle = "white";
+    context.fillRect(0, 0, SIDE2, SIDE2);
+    context.imageSmoothingQuality = "high";
+    context.drawImage(bitmap, (bitmap.width - side) / 2, (bitmap.height - side) / 2, side, side, 0, 0, SIDE2, SIDE2);
   }
-  whole.close();
+  bitmap.close();
   return canvas.convertToBlob({ type: "image/jpeg", quality: 0.9 });
 }
 
@@ -6619,19 +6632,19 @@ var KEY2 = "quorate.push";
 var WORKER = "page/worker.js";
 var SUBSCRIBE_MAX_MS = 2e4;
 var UNSUBSCRIBE_MAX_MS = 2e3;
-var canPush = "serviceWorker" in navigator && "PushManager" in window && onDevice !== void 0;
-var pushes = new Live(false);
-var deviceName = () => onDevice?.getItem(KEY2) ?? void 0;
+var canPush = "serviceWorker" in navigator && "PushManager" in window && localStore !== void 0;
+var isPushEnabled = new Observable(false);
+var deviceName = () => localStore?.getItem(KEY2) ?? void 0;
 var ownPrefix = () => `browser-${chat.me?.id}-`;
 async function subscribe() {
   const before = deviceName();
   const device = before ?? ownPrefix() + crypto.randomUUID().slice(0, 8);
-  onDevice?.setItem(KEY2, device);
+  localStore?.setItem(KEY2, device);
   try {
-    const subscription = await within(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
+    const subscription = await withTimeout(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
     if (deviceName() === device) {
       await chat.notifications.setDevice(device, subscription.toJSON());
-      pushes.value = deviceName() === device;
+      isPushEnabled.value = deviceName() === device;
     } else {
       await subscription.unsubscribe();
     }
@@ -6644,22 +6657,22 @@ async function subscribe() {
 }
 async function unsubscribe() {
   const device = deviceName();
-  pushes.value = false;
+  isPushEnabled.value = false;
   if (device === void 0) {
     return;
   }
-  onDevice?.removeItem(KEY2);
+  localStore?.removeItem(KEY2);
   await Promise.allSettled([
-    within(UNSUBSCRIBE_MAX_MS, removeWorker()),
+    withTimeout(UNSUBSCRIBE_MAX_MS, removeWorker()),
     ...device.startsWith(ownPrefix()) ? [chat.notifications.removeDevice(device, { deadlineMs: UNSUBSCRIBE_MAX_MS })] : []
   ]);
 }
 async function worker() {
   const registration = await navigator.serviceWorker.register(WORKER);
-  const coming = registration.installing ?? registration.waiting;
-  while (coming && !registration.active && coming.state !== "redundant") {
+  const pending = registration.installing ?? registration.waiting;
+  while (pending && !registration.active && pending.state !== "redundant") {
     await new Promise((changed) => {
-      coming.addEventListener("statechange", changed, { once: true });
+      pending.addEventListener("statechange", changed, { once: true });
     });
   }
   return registration;
@@ -6688,21 +6701,21 @@ async function removeWorker() {
     await registration?.unregister();
   }
 }
-function within(ms, work) {
+function withTimeout(ms, work) {
   return new Promise((resolve, reject) => {
     setTimeout(reject, ms, new DOMException("the browser does not answer", "TimeoutError"));
     work.then(resolve, reject);
   });
 }
-var seen;
+var lastUserId;
 function followSession() {
   const user = chat.status === "signed-out" ? null : chat.me?.id;
-  if (user === void 0 || user === seen) {
+  if (user === void 0 || user === lastUserId) {
     return;
   }
-  seen = user;
+  lastUserId = user;
   if (deviceName()?.startsWith(ownPrefix()) && Notification.permission === "granted") {
-    pushes.value = true;
+    isPushEnabled.value = true;
     subscribe().catch(() => void 0);
   } else {
     void unsubscribe();
@@ -6711,7 +6724,7 @@ function followSession() {
 if (canPush) {
   chat.subscribe(followSession);
   navigator.serviceWorker.onmessage = ({ data }) => {
-    go(parseRoute(String(data)));
+    navigate(parseRoute(String(data)));
   };
 }
 
@@ -6730,50 +6743,50 @@ function permits({ level, quiet_hours }, reason2, now) {
 
 // src/push/notify.ts
 var KEY3 = "quorate.notify";
-var RULES_KEPT_MS = 6e4;
-var NEWS_MAX_MS = 36e5;
+var RULES_CACHE_MS = 6e4;
+var MESSAGE_AGE_MAX_MS = 36e5;
 var canNotify = "Notification" in window;
-var notifies = new Live(
-  canNotify && Notification.permission === "granted" && onDevice?.getItem(KEY3) === "yes"
+var isNotifyEnabled = new Observable(
+  canNotify && Notification.permission === "granted" && localStore?.getItem(KEY3) === "yes"
 );
-async function setNotifies(wanted) {
-  const isGranted = wanted && await mayNotify();
-  onDevice?.setItem(KEY3, isGranted ? "yes" : "no");
-  notifies.value = isGranted;
+async function setNotifyEnabled(wanted) {
+  const isGranted = wanted && await requestPermission();
+  localStore?.setItem(KEY3, isGranted ? "yes" : "no");
+  isNotifyEnabled.value = isGranted;
   return isGranted || !wanted;
 }
-async function mayNotify() {
+async function requestPermission() {
   return canNotify && await Notification.requestPermission() === "granted";
 }
-var known;
-function forgetRules() {
-  known = void 0;
+var cache;
+function clearSettingsCache() {
+  cache = void 0;
 }
-function wishesOf(user) {
-  const before = known?.user === user ? known : void 0;
+function settingsOf(user) {
+  const before = cache?.user === user ? cache : void 0;
   if (before && before.until > Date.now()) {
-    return before.wishes;
+    return before.settings;
   }
-  const wishes = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
+  const settings = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
     ([rules, { blocked }]) => ({ rules, blocked }),
-    () => before?.wishes ?? { rules: { level: "mentions" }, blocked: [] }
+    () => before?.settings ?? { rules: { level: "mentions" }, blocked: [] }
   );
-  known = { user, until: Date.now() + RULES_KEPT_MS, wishes };
-  return wishes;
+  cache = { user, until: Date.now() + RULES_CACHE_MS, settings };
+  return settings;
 }
 async function notify(message) {
   const { room: name, seq, thread, sender, sender_id, mentions } = message;
-  const [room, { me }, text] = [chat.room(name), chat, gistOf(message)];
-  if (!notifies.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
+  const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
+  if (!isNotifyEnabled.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
     return;
   }
-  const isCalled = mentions === "room" || mentions?.includes(me.user) === true;
+  const isMentioned = mentions === "room" || mentions?.includes(me.user) === true;
   const isDirect = room.summary.kind === "direct";
-  if (room.summary.muted === true || message.kind === "system" || Date.now() - Date.parse(message.sent_at) > NEWS_MAX_MS) {
+  if (room.summary.muted === true || message.kind === "system" || Date.now() - Date.parse(message.sent_at) > MESSAGE_AGE_MAX_MS) {
     return;
   }
-  const { rules, blocked } = await wishesOf(me.id);
-  if (blocked.some(({ user }) => user === sender) || !permits(rules, isDirect ? "direct" : isCalled ? "mention" : "message", /* @__PURE__ */ new Date())) {
+  const { rules, blocked } = await settingsOf(me.id);
+  if (blocked.some(({ user }) => user === sender) || !permits(rules, isDirect ? "direct" : isMentioned ? "mention" : "message", /* @__PURE__ */ new Date())) {
     return;
   }
   const who = nameOf(sender_id, sender);
@@ -6784,7 +6797,7 @@ async function notify(message) {
     const notification = new Notification(title, options);
     notification.onclick = () => {
       window.focus();
-      go(route);
+      navigate(route);
       notification.close();
     };
   } catch {
@@ -6792,13 +6805,13 @@ async function notify(message) {
   }
 }
 chat.on("message", (message) => void notify(message));
-chat.on("blocked", forgetRules);
+chat.on("blocked", clearSettingsCache);
 
 // src/push/settings.tsx
 function NotificationSettings() {
   const [rules, setRules] = s2(t3.loading);
   y2(() => {
-    void chat.notifications.rules().catch(explain).then(setRules);
+    void chat.notifications.rules().catch(errorText).then(setRules);
   }, []);
   return /* @__PURE__ */ a3(Dialog, { title: t3.notifications, children: [
     /* @__PURE__ */ a3(ThisDevice, {}),
@@ -6806,13 +6819,13 @@ function NotificationSettings() {
   ] });
 }
 function ThisDevice() {
-  useStore(notifies);
-  useStore(pushes);
+  useStore(isNotifyEnabled);
+  useStore(isPushEnabled);
   const [problem, setProblem] = s2("");
   const [wanted, setWanted] = s2(void 0);
   const notify2 = async (box) => {
-    setProblem(await setNotifies(box.checked) ? "" : t3.notifyRefused);
-    box.checked = notifies.value;
+    setProblem(await setNotifyEnabled(box.checked) ? "" : t3.notifyRefused);
+    box.checked = isNotifyEnabled.value;
   };
   const push = async (box) => {
     if (wanted !== void 0) {
@@ -6824,21 +6837,28 @@ function ThisDevice() {
     try {
       if (!box.checked) {
         await unsubscribe();
-      } else if (await mayNotify()) {
+      } else if (await requestPermission()) {
         await subscribe();
-        await setNotifies(true);
+        await setNotifyEnabled(true);
       } else {
         setProblem(t3.notifyRefused);
       }
     } catch (error) {
-      setProblem(error instanceof DOMException ? t3.pushFailed : explain(error));
+      setProblem(error instanceof DOMException ? t3.pushFailed : errorText(error));
     }
     setWanted(void 0);
   };
   return /* @__PURE__ */ a3("fieldset", { class: "options", children: [
     /* @__PURE__ */ a3("legend", { children: t3.onThisDevice }),
     /* @__PURE__ */ a3("label", { children: [
-      /* @__PURE__ */ a3("input", { type: "checkbox", checked: notifies.value, onChange: ({ currentTarget }) => void notify2(currentTarget) }),
+      /* @__PURE__ */ a3(
+        "input",
+        {
+          type: "checkbox",
+          checked: isNotifyEnabled.value,
+          onChange: ({ currentTarget }) => void notify2(currentTarget)
+        }
+      ),
       t3.notify
     ] }),
     /* @__PURE__ */ a3("label", { children: [
@@ -6846,7 +6866,7 @@ function ThisDevice() {
         "input",
         {
           type: "checkbox",
-          checked: wanted ?? pushes.value,
+          checked: wanted ?? isPushEnabled.value,
           disabled: !canPush,
           onChange: ({ currentTarget }) => void push(currentTarget)
         }
@@ -6857,25 +6877,25 @@ function ThisDevice() {
     /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: problem })
   ] });
 }
-function Rules({ stored: stored2 }) {
+function Rules({ stored }) {
   const here = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const [level, setLevel] = s2(stored2.level);
-  const [isQuiet, setIsQuiet] = s2(stored2.quiet_hours !== void 0);
-  const [hours, setHours] = s2(stored2.quiet_hours ?? { from: "22:00", to: "07:00", time_zone: here });
-  const [said, setSaid] = s2({});
+  const [level, setLevel] = s2(stored.level);
+  const [isQuiet, setIsQuiet] = s2(stored.quiet_hours !== void 0);
+  const [hours, setHours] = s2(stored.quiet_hours ?? { from: "22:00", to: "07:00", time_zone: here });
+  const [status, setStatus] = s2({});
   const zones = [.../* @__PURE__ */ new Set([here, hours.time_zone, ...Intl.supportedValuesOf("timeZone")])].sort();
   const save = async () => {
     if (isQuiet && hours.from === hours.to) {
-      setSaid({ problem: t3.sameTimes });
+      setStatus({ problem: t3.sameTimes });
       return;
     }
     try {
-      setSaid({ done: t3.sending });
+      setStatus({ done: t3.sending });
       await chat.notifications.setRules({ level, quiet_hours: isQuiet ? hours : void 0 });
-      forgetRules();
-      setSaid({ done: t3.saved });
+      clearSettingsCache();
+      setStatus({ done: t3.saved });
     } catch (error) {
-      setSaid({ problem: explain(error) });
+      setStatus({ problem: errorText(error) });
     }
   };
   const field = (name) => ({
@@ -6889,7 +6909,7 @@ function Rules({ stored: stored2 }) {
     "form",
     {
       onChange: () => {
-        setSaid({});
+        setStatus({});
       },
       onSubmit: (event) => {
         event.preventDefault();
@@ -6942,9 +6962,9 @@ function Rules({ stored: stored2 }) {
             ] })
           ] })
         ] }),
-        /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: said.problem }),
+        /* @__PURE__ */ a3("p", { class: "problem", role: "alert", children: status.problem }),
         /* @__PURE__ */ a3("div", { class: "choices", children: [
-          /* @__PURE__ */ a3("small", { class: "saved", role: "status", children: said.done }),
+          /* @__PURE__ */ a3("small", { class: "saved", role: "status", children: status.done }),
           /* @__PURE__ */ a3("button", { class: "main", type: "submit", children: t3.save })
         ] })
       ]
@@ -6952,8 +6972,8 @@ function Rules({ stored: stored2 }) {
   );
 }
 
-// src/settings.tsx
-function LanguageChoice() {
+// src/account/settings.tsx
+function LanguagePicker() {
   return /* @__PURE__ */ a3("label", { class: "language", children: [
     t3.languageLabel,
     /* @__PURE__ */ a3(
@@ -6973,13 +6993,13 @@ function Settings() {
   const user = me?.user ?? "";
   const save = async (event) => {
     event.preventDefault();
-    const display_name = typed(event.currentTarget, "name").trim();
-    if (await attempt(() => chat.quorate.patch("/v1/users/{user}", { path: { user }, body: { display_name } }))) {
+    const display_name = fieldValue(event.currentTarget, "name").trim();
+    if (await runAction(() => chat.quorate.patch("/v1/users/{user}", { path: { user }, body: { display_name } }))) {
       close();
     }
   };
   return /* @__PURE__ */ a3(Dialog, { title: t3.settings, children: [
-    /* @__PURE__ */ a3(AvatarChoice, {}),
+    /* @__PURE__ */ a3(AvatarPicker, {}),
     /* @__PURE__ */ a3("form", { class: "beside", onSubmit: (event) => void save(event), children: [
       /* @__PURE__ */ a3("label", { children: [
         t3.displayName,
@@ -6987,7 +7007,7 @@ function Settings() {
       ] }),
       /* @__PURE__ */ a3("button", { type: "submit", children: t3.save })
     ] }),
-    /* @__PURE__ */ a3(LanguageChoice, {}),
+    /* @__PURE__ */ a3(LanguagePicker, {}),
     /* @__PURE__ */ a3(
       "button",
       {
@@ -7004,9 +7024,9 @@ function Settings() {
         type: "button",
         onClick: () => {
           close();
-          inTab?.clear();
-          go({ page: "home" });
-          void attempt(() => chat.signOut());
+          tabStore?.clear();
+          navigate({ page: "home" });
+          void runAction(() => chat.signOut());
         },
         children: t3.signOut
       }
@@ -7020,7 +7040,7 @@ function Help() {
   ] }, keys2)) }) });
 }
 
-// src/sidebar.tsx
+// src/rooms/sidebar.tsx
 var SHOWN_MAX2 = 60;
 var openSettings = () => {
   open(/* @__PURE__ */ a3(Settings, {}));
@@ -7040,8 +7060,8 @@ function Sidebar({ route }) {
   return /* @__PURE__ */ a3("nav", { class: "sidebar", "aria-label": t3.rooms, children: [
     /* @__PURE__ */ a3("header", { children: [
       /* @__PURE__ */ a3("button", { class: "plain me", type: "button", title: t3.settings, onClick: openSettings, children: [
-        /* @__PURE__ */ a3(PersonFace, { user: me?.id, fallback: me?.user ?? "" }),
-        /* @__PURE__ */ a3("span", { class: "only-heard", children: [
+        /* @__PURE__ */ a3(UserAvatar, { user: me?.id, fallback: me?.user ?? "" }),
+        /* @__PURE__ */ a3("span", { class: "visually-hidden", children: [
           t3.settings,
           ": "
         ] }),
@@ -7053,7 +7073,7 @@ function Sidebar({ route }) {
       /* @__PURE__ */ a3("button", { class: "plain", type: "button", "aria-label": t3.newRoom, title: t3.newRoom, onClick: openNewRoom, children: /* @__PURE__ */ a3(Icon, { name: "plus" }) })
     ] }),
     /* @__PURE__ */ a3(Find, { isOpen: isFinding, setIsOpen: setIsFinding }),
-    !isFinding && /* @__PURE__ */ a3("div", { class: "scrolls", children: [
+    !isFinding && /* @__PURE__ */ a3("div", { class: "scroll-area", children: [
       /* @__PURE__ */ a3(Invitations, {}),
       /* @__PURE__ */ a3(RoomList, { open: open2 })
     ] })
@@ -7062,9 +7082,9 @@ function Sidebar({ route }) {
 function RoomList({ open: open2 }) {
   const [max, setMax] = s2(SHOWN_MAX2);
   const { rooms } = chat;
-  const shown2 = rooms.slice(0, max);
-  const stop = shown2.some(({ name }) => name === open2) ? open2 : rooms[0]?.name;
-  const others = shown2.flatMap(({ peer }) => peer ?? []);
+  const shown = rooms.slice(0, max);
+  const stop = shown.some(({ name }) => name === open2) ? open2 : rooms[0]?.name;
+  const others = shown.flatMap(({ peer }) => peer ?? []);
   y2(() => {
     watchPresence(others);
   }, [others.join("/")]);
@@ -7072,7 +7092,7 @@ function RoomList({ open: open2 }) {
     return /* @__PURE__ */ a3("p", { class: "hint", children: t3.noRooms });
   }
   return /* @__PURE__ */ a3($, { children: [
-    /* @__PURE__ */ a3("ul", { class: "rooms", onKeyDown: moveWithin, onFocusIn: keepStop, children: shown2.map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room, isOpen: room.name === open2, isStop: room.name === stop }) }, room.name)) }),
+    /* @__PURE__ */ a3("ul", { class: "rooms", onKeyDown: moveFocus, onFocusIn: updateTabStop, children: shown.map((room) => /* @__PURE__ */ a3("li", { children: /* @__PURE__ */ a3(RoomLink, { room, isOpen: room.name === open2, isTabStop: room.name === stop }) }, room.name)) }),
     rooms.length > max && /* @__PURE__ */ a3(
       "button",
       {
@@ -7087,7 +7107,7 @@ function RoomList({ open: open2 }) {
   ] });
 }
 
-// src/sign-in.tsx
+// src/account/sign-in.tsx
 function reason(error, isNew) {
   const code = error instanceof QuorateError ? error.code : void 0;
   if (code === "unauthenticated") {
@@ -7099,15 +7119,15 @@ function reason(error, isNew) {
   if (isNew && code === "bad_request") {
     return t3.badName;
   }
-  return isNew && code === "already_exists" ? t3.nameTaken : explain(error);
+  return isNew && code === "already_exists" ? t3.nameTaken : errorText(error);
 }
-function SignIn({ notice }) {
+function SignIn({ notice: notice2 }) {
   const [isNew, setIsNew] = s2(false);
   const [isBusy, setIsBusy] = s2(false);
-  const [problem, setProblem] = s2(notice);
+  const [problem, setProblem] = s2(notice2);
   const submit = async (event) => {
     event.preventDefault();
-    const [user, password] = [typed(event.currentTarget, "user"), typed(event.currentTarget, "password")];
+    const [user, password] = [fieldValue(event.currentTarget, "user"), fieldValue(event.currentTarget, "password")];
     setIsBusy(true);
     setProblem("");
     try {
@@ -7148,7 +7168,7 @@ function SignIn({ notice }) {
         }
       )
     ] }),
-    /* @__PURE__ */ a3(LanguageChoice, {})
+    /* @__PURE__ */ a3(LanguagePicker, {})
   ] }) });
 }
 
@@ -7158,23 +7178,23 @@ function App() {
   useStore(language);
   const [isResuming, setIsResuming] = s2(true);
   const [problem, setProblem] = s2("");
-  const isIn = chat.me !== void 0;
+  const isSignedIn = chat.me !== void 0;
   y2(() => {
     chat.resume().catch((error) => {
-      setProblem(explain(error));
+      setProblem(errorText(error));
     }).finally(() => {
       setIsResuming(false);
     });
   }, []);
   y2(() => {
-    if (isIn) {
+    if (isSignedIn) {
       setProblem(t3.signedOut);
     }
-  }, [isIn]);
+  }, [isSignedIn]);
   return (
     // The key makes everything render again when the language changes.
     /* @__PURE__ */ a3("div", { class: "page", children: [
-      isIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "hint", children: t3.connecting }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
+      isSignedIn ? /* @__PURE__ */ a3(Main, {}) : isResuming ? /* @__PURE__ */ a3("p", { class: "hint", children: t3.connecting }) : /* @__PURE__ */ a3(SignIn, { notice: problem }),
       /* @__PURE__ */ a3(Overlay, {}),
       /* @__PURE__ */ a3(Notices, {})
     ] }, language.value)
@@ -7193,19 +7213,19 @@ function Main() {
     };
   }, [count, name]);
   y2(() => {
-    const press = (event) => {
+    const handleKeyDown = (event) => {
       shortcut(event, route);
     };
-    addEventListener("keydown", press);
+    addEventListener("keydown", handleKeyDown);
     return () => {
-      removeEventListener("keydown", press);
+      removeEventListener("keydown", handleKeyDown);
     };
   });
   const view = route.page === "room" && route.side !== void 0 ? "side" : route.page;
   return /* @__PURE__ */ a3("div", { class: `app shows-${view}`, children: [
     /* @__PURE__ */ a3(Sidebar, { route }),
     route.page === "room" && /* @__PURE__ */ a3(RoomView, { name: route.room, side: route.side, at: route.at }),
-    route.page === "search" && /* @__PURE__ */ a3(SearchView, { question: route.question ?? {} }),
+    route.page === "search" && /* @__PURE__ */ a3(SearchView, { query: route.query ?? {} }),
     route.page === "cluster" && /* @__PURE__ */ a3(ClusterView, {}),
     route.page === "home" && /* @__PURE__ */ a3("main", { class: "empty", children: [
       /* @__PURE__ */ a3("h1", { children: "Quorate" }),
@@ -7219,7 +7239,7 @@ function shortcut(event, route) {
   if (event.defaultPrevented || isComposing(event) || document.querySelector("dialog[open]")) {
     return;
   }
-  const isWriting = target instanceof HTMLElement && target.matches("input, textarea, select");
+  const isTyping = target instanceof HTMLElement && target.matches("input, textarea, select");
   if ((ctrlKey || metaKey) && key.toLowerCase() === "k") {
     event.preventDefault();
     document.getElementById("find")?.focus();
@@ -7228,20 +7248,20 @@ function shortcut(event, route) {
     if (route.page === "search") {
       document.getElementById("search")?.focus();
     } else {
-      go({ page: "search" });
+      navigate({ page: "search" });
     }
-  } else if (key === "?" && !isWriting) {
+  } else if (key === "?" && !isTyping) {
     event.preventDefault();
     openHelp();
   } else if (key === "Escape" && route.page === "room" && route.side !== void 0) {
-    go({ page: "room", room: route.room });
+    navigate({ page: "room", room: route.room });
   } else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     event.preventDefault();
     const names = chat.rooms.map(({ name }) => name);
-    const place = route.page === "room" ? names.indexOf(route.room) : -1;
-    const next = names[Math.max(place + (key === "ArrowDown" ? 1 : -1), 0)];
+    const index = route.page === "room" ? names.indexOf(route.room) : -1;
+    const next = names[Math.max(index + (key === "ArrowDown" ? 1 : -1), 0)];
     if (next !== void 0) {
-      go({ page: "room", room: next });
+      navigate({ page: "room", room: next });
     }
   }
 }

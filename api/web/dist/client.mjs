@@ -30,7 +30,7 @@ function isRefusal(error) {
   return error instanceof QuorateError && !error.retryable;
 }
 
-// ../sdk/typescript/src/nodes.ts
+// ../sdk/typescript/src/client/nodes.ts
 var PAUSE_MIN_MS = 10;
 var PAUSE_GROWTH = 1.5;
 var PAUSE_MAX_MS = 1e3;
@@ -38,9 +38,9 @@ var Nodes = class {
   #nodes;
   #preferred;
   /** Starts with a random node, so that clients do not all use the first one. */
-  constructor(urls, chance) {
+  constructor(urls, random) {
     const nodes = [...new Set(urls.map(parse))].map((url) => ({ url, failures: 0, notBefore: 0 }));
-    const preferred = nodes[Math.min(Math.floor(chance * nodes.length), nodes.length - 1)];
+    const preferred = nodes[Math.min(Math.floor(random * nodes.length), nodes.length - 1)];
     if (!preferred) {
       throw new TypeError("nodes: name the URL of at least one node");
     }
@@ -55,23 +55,23 @@ var Nodes = class {
    */
   choose(now) {
     const start = this.#nodes.indexOf(this.#preferred);
-    const inTurn = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
-    const node = inTurn.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
+    const rotated = [...this.#nodes.slice(start), ...this.#nodes.slice(0, start)];
+    const node = rotated.reduce((best, other) => Math.max(other.notBefore, now) < best.notBefore ? other : best);
     return { node, waitMs: Math.max(0, node.notBefore - now) };
   }
-  served(node) {
+  succeeded(node) {
     node.failures = 0;
     node.notBefore = 0;
     this.#preferred = node;
   }
-  failed(node, now, retryAfterMs, chance) {
-    const pauseMs = Math.max(retryAfterMs, pauseAfter(node.failures, chance));
+  failed(node, now, retryAfterMs, random) {
+    const pauseMs = Math.max(retryAfterMs, backoffMs(node.failures, random));
     node.failures += 1;
     node.notBefore = Math.max(node.notBefore, now + pauseMs);
   }
 };
-function pauseAfter(failures, chance, maxMs = PAUSE_MAX_MS) {
-  return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + chance / 2);
+function backoffMs(failures, random, maxMs = PAUSE_MAX_MS) {
+  return Math.min(PAUSE_MIN_MS * PAUSE_GROWTH ** failures, maxMs) * (0.5 + random / 2);
 }
 function parse(text) {
   const url = URL.canParse(text) ? new URL(text) : void 0;
@@ -81,7 +81,7 @@ function parse(text) {
   return url.origin + url.pathname.replace(/\/+$/, "");
 }
 
-// ../sdk/typescript/src/path.ts
+// ../sdk/typescript/src/client/path.ts
 function pathOf(template, names = {}, query = {}) {
   const path = template.replace(/\{(\w+)\}/g, (_, key) => {
     const name = String(names[key] ?? "");
@@ -96,7 +96,7 @@ function pathOf(template, names = {}, query = {}) {
   return parameters.length === 0 ? path : `${path}?${parameters.join("&")}`;
 }
 
-// ../sdk/typescript/src/sse.ts
+// ../sdk/typescript/src/client/sse.ts
 var FRAME_LENGTH_MAX = 32 * 2 ** 20;
 var SseDecoder = class {
   #rest = "";
@@ -143,7 +143,7 @@ var SseDecoder = class {
   }
 };
 
-// ../sdk/typescript/src/time.ts
+// ../sdk/typescript/src/util/time.ts
 async function sleep(ms, signal) {
   signal?.throwIfAborted();
   await new Promise((resolve) => {
@@ -157,12 +157,12 @@ async function sleep(ms, signal) {
   });
   signal?.throwIfAborted();
 }
-function whenOnline(listener) {
+function onOnline(listener) {
   const page = globalThis;
   page.addEventListener?.("online", listener);
   return () => page.removeEventListener?.("online", listener);
 }
-function whenFrozen(listener) {
+function onFreezeChange(listener) {
   const page = globalThis;
   const listening = new AbortController();
   for (const name of ["freeze", "resume"]) {
@@ -179,11 +179,11 @@ function whenFrozen(listener) {
   };
 }
 
-// ../sdk/typescript/src/feed.ts
+// ../sdk/typescript/src/chat/feed.ts
 var SILENT_MS_MAX = 2e4;
-var LOOK_EVERY_MS = 2e3;
+var CHECK_INTERVAL_MS = 2e3;
 var PAUSE_MAX_MS2 = 1e4;
-var SPREAD_MS = 300;
+var RECONNECT_JITTER_MS = 300;
 var Feed = class {
   #quorate;
   #handlers;
@@ -192,7 +192,7 @@ var Feed = class {
   #stream;
   #isFrozen = false;
   /** Aborted to cut short the pause before the next connection. */
-  #hurry = new AbortController();
+  #pause = new AbortController();
   constructor(quorate, position, presence, handlers) {
     this.#quorate = quorate;
     this.#position = position;
@@ -205,7 +205,7 @@ var Feed = class {
     this.reconnect();
   }
   reconnect() {
-    this.#hurry.abort();
+    this.#pause.abort();
     this.#stream?.close();
   }
   /**
@@ -213,35 +213,35 @@ var Feed = class {
    * signed out.
    */
   async run(signal) {
-    const hurry = () => {
+    const reconnect = () => {
       this.reconnect();
     };
-    signal.addEventListener("abort", hurry);
-    const stop = whenOnline(hurry);
-    const stopFreezing = whenFrozen((isFrozen) => {
+    signal.addEventListener("abort", reconnect);
+    const stop = onOnline(reconnect);
+    const stopFreezing = onFreezeChange((isFrozen) => {
       this.#isFrozen = isFrozen;
-      hurry();
+      reconnect();
     });
     try {
       for (let failures = 0; ; ) {
-        this.#hurry = new AbortController();
-        const hasHeard = !this.#isFrozen && await this.#connection(signal);
+        this.#pause = new AbortController();
+        const hasReceived = !this.#isFrozen && await this.#readConnection(signal);
         if (signal.aborted) {
           return;
         }
         this.#handlers.connected(false);
-        failures = hasHeard ? 0 : failures + 1;
-        const pauseMs = hasHeard ? SPREAD_MS * Math.random() : pauseAfter(failures + 5, Math.random(), PAUSE_MAX_MS2);
-        await sleep(pauseMs, this.#hurry.signal).catch(() => void 0);
+        failures = hasReceived ? 0 : failures + 1;
+        const pauseMs = hasReceived ? RECONNECT_JITTER_MS * Math.random() : backoffMs(failures + 5, Math.random(), PAUSE_MAX_MS2);
+        await sleep(pauseMs, this.#pause.signal).catch(() => void 0);
       }
     } finally {
-      signal.removeEventListener("abort", hurry);
+      signal.removeEventListener("abort", reconnect);
       stop();
       stopFreezing();
     }
   }
   /** Reads one connection until it ends. Returns whether any event arrived. */
-  async #connection(signal) {
+  async #readConnection(signal) {
     const presence = this.#presence;
     const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
     let stream;
@@ -257,41 +257,41 @@ var Feed = class {
     if (presence !== this.#presence || this.#isFrozen) {
       stream.close();
     }
-    let heardAt = Date.now();
-    let hasHeard = false;
-    const look = setInterval(() => {
-      if (Date.now() - heardAt > SILENT_MS_MAX) {
+    let receivedAt = Date.now();
+    let hasReceived = false;
+    const silenceCheck = setInterval(() => {
+      if (Date.now() - receivedAt > SILENT_MS_MAX) {
         stream.close();
       }
-    }, LOOK_EVERY_MS);
+    }, CHECK_INTERVAL_MS);
     try {
       const [text, frames] = [new TextDecoder(), new SseDecoder()];
       for (; ; ) {
         const chunk = await stream.chunks.read().catch(() => void 0);
         if (!chunk?.value || signal.aborted) {
-          return hasHeard;
+          return hasReceived;
         }
-        heardAt = Date.now();
+        receivedAt = Date.now();
         const events = frames.push(text.decode(chunk.value, { stream: true })).map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) }));
         if (events.length > 0) {
-          if (!hasHeard) {
-            hasHeard = true;
+          if (!hasReceived) {
+            hasReceived = true;
             this.#handlers.connected(true);
           }
-          this.#take(events);
+          this.#deliver(events);
         }
       }
     } finally {
-      clearInterval(look);
+      clearInterval(silenceCheck);
       this.#stream = void 0;
       stream.close();
-      if (!this.#hurry.signal.aborted) {
+      if (!this.#pause.signal.aborted) {
         stream.lost();
       }
     }
   }
-  #take(events) {
-    this.#handlers.take(events);
+  #deliver(events) {
+    this.#handlers.apply(events);
     for (const { event, position } of events) {
       if (event === "expired") {
         throw new QuorateError({
@@ -306,14 +306,14 @@ var Feed = class {
   }
 };
 
-// ../sdk/typescript/src/people.ts
+// ../sdk/typescript/src/chat/people.ts
 var PROFILES_MAX = 5e3;
-var FOUND_MAX = 100;
+var LOOKUP_MAX = 100;
 var People = class {
   #quorate;
   #changed;
   #profiles = /* @__PURE__ */ new Map();
-  #wanted = /* @__PURE__ */ new Set();
+  #queued = /* @__PURE__ */ new Set();
   #presence = /* @__PURE__ */ new Map();
   constructor(quorate, changed) {
     this.#quorate = quorate;
@@ -326,17 +326,17 @@ var People = class {
     this.#profiles.set(key, profile);
     if (profile.isStale) {
       profile.isStale = false;
-      if (this.#wanted.size === 0) {
-        queueMicrotask(() => void this.#find());
+      if (this.#queued.size === 0) {
+        queueMicrotask(() => void this.#loadQueued());
       }
-      this.#wanted.add(key);
+      this.#queued.add(key);
     }
     return profile.user;
   }
   presence(user) {
     return this.#presence.get(user);
   }
-  take(event) {
+  apply(event) {
     if ("all" in event) {
       for (const profile of this.#profiles.values()) {
         profile.isStale = true;
@@ -350,7 +350,7 @@ var People = class {
     }
     this.#changed();
   }
-  takePresence(presence) {
+  applyPresence(presence) {
     this.#presence.set(presence.user, presence);
     this.#changed();
   }
@@ -366,11 +366,11 @@ var People = class {
     this.#profiles.clear();
     this.#presence.clear();
   }
-  async #find() {
-    const wanted = [...this.#wanted];
-    this.#wanted.clear();
-    for (let start = 0; start < wanted.length; start += FOUND_MAX) {
-      const keys = wanted.slice(start, start + FOUND_MAX);
+  async #loadQueued() {
+    const queued = [...this.#queued];
+    this.#queued.clear();
+    for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
+      const keys = queued.slice(start, start + LOOKUP_MAX);
       const name = keys.filter((key) => typeof key === "string");
       const id = keys.filter((key) => typeof key === "number");
       try {
@@ -393,12 +393,12 @@ var People = class {
   }
 };
 
-// ../sdk/typescript/src/store.ts
+// ../sdk/typescript/src/util/store.ts
 var Store = class {
   #listeners = /* @__PURE__ */ new Set();
   /** Calls the listener after every change, until the returned function is called. */
   subscribe = (listener) => {
-    const entry = { tell: listener };
+    const entry = { callback: listener };
     this.#listeners.add(entry);
     return () => {
       this.#listeners.delete(entry);
@@ -410,29 +410,29 @@ var Store = class {
   }
   /** @internal */
   notify() {
-    for (const { tell } of [...this.#listeners]) {
-      guarded(tell);
+    for (const { callback } of [...this.#listeners]) {
+      runCallback(callback);
     }
   }
 };
-var Changes = class {
+var ChangeBatcher = class {
   #changed = /* @__PURE__ */ new Set();
-  #batches = 0;
+  #depth = 0;
   add(store) {
     this.#changed.add(store);
-    this.#tell();
+    this.#flush();
   }
   batch(work) {
-    this.#batches += 1;
+    this.#depth += 1;
     try {
       return work();
     } finally {
-      this.#batches -= 1;
-      this.#tell();
+      this.#depth -= 1;
+      this.#flush();
     }
   }
-  #tell() {
-    if (this.#batches > 0) {
+  #flush() {
+    if (this.#depth > 0) {
       return;
     }
     const changed = [...this.#changed];
@@ -442,7 +442,7 @@ var Changes = class {
     }
   }
 };
-function forgetUnwatched(stores, max) {
+function evictUnwatched(stores, max) {
   const newest = [...stores.keys()].at(-1);
   for (const [key, store] of stores) {
     if (stores.size <= max) {
@@ -453,7 +453,7 @@ function forgetUnwatched(stores, max) {
     }
   }
 }
-function guarded(call) {
+function runCallback(call) {
   try {
     call();
   } catch (error) {
@@ -463,9 +463,9 @@ function guarded(call) {
   }
 }
 
-// ../sdk/typescript/src/transfer.ts
-var PIECE_BYTES = 64 * 1024;
-function sending(content, progress) {
+// ../sdk/typescript/src/client/transfer.ts
+var CHUNK_BYTES = 64 * 1024;
+function uploadTransfer(content, progress) {
   return (url, attempt, moved) => {
     progress(0, content.size);
     const send = "XMLHttpRequest" in globalThis ? sendInBrowser : sendAsStream;
@@ -475,7 +475,7 @@ function sending(content, progress) {
     });
   };
 }
-function receiving(progress) {
+function downloadTransfer(progress) {
   return async (url, attempt, moved) => {
     const response = await fetch(url, attempt);
     if (!response.ok || !response.body) {
@@ -484,11 +484,11 @@ function receiving(progress) {
     const total = Number(response.headers.get("content-length"));
     let bytes = 0;
     const counted = new TransformStream({
-      transform(piece, next) {
-        bytes += piece.length;
+      transform(chunk, next) {
+        bytes += chunk.length;
         moved();
         progress(bytes, total);
-        next.enqueue(piece);
+        next.enqueue(chunk);
       }
     });
     return new Response(response.body.pipeThrough(counted), response);
@@ -527,9 +527,9 @@ function sendAsStream(url, attempt, content, sent) {
         stream.close();
         return;
       }
-      const piece = new Uint8Array(await content.slice(bytes, bytes + PIECE_BYTES).arrayBuffer());
-      bytes += piece.length;
-      stream.enqueue(piece);
+      const chunk = new Uint8Array(await content.slice(bytes, bytes + CHUNK_BYTES).arrayBuffer());
+      bytes += chunk.length;
+      stream.enqueue(chunk);
       sent(bytes);
     }
   });
@@ -538,12 +538,12 @@ function sendAsStream(url, attempt, content, sent) {
   return fetch(url, { ...attempt, ...streamed, headers, body });
 }
 
-// ../sdk/typescript/src/files.ts
+// ../sdk/typescript/src/client/files.ts
 var LINKS_MAX = 1e3;
-var LINK_KEPT = 0.8;
-var LINK_KEPT_MAX_MS = 3e5;
+var LINK_CACHE_FRACTION = 0.8;
+var LINK_CACHE_MAX_MS = 3e5;
 var SILENCE_MS = 1e4;
-var COPIED_BYTES_PER_MS = 5e3;
+var REPLICATED_BYTES_PER_MS = 5e3;
 var Files = class {
   #quorate;
   #links = /* @__PURE__ */ new Map();
@@ -561,44 +561,44 @@ var Files = class {
   async upload(content, options = {}) {
     const { name = content.name, signal } = options;
     await content.slice(0, 1).arrayBuffer();
-    const answer = await this.#quorate.transfer(
+    const response = await this.#quorate.transfer(
       "post",
       "/v1/files",
       { query: { name }, signal, headers: { "content-type": "application/octet-stream" } },
-      sending(content, progressOf(options)),
-      SILENCE_MS + Math.round(content.size / COPIED_BYTES_PER_MS)
+      uploadTransfer(content, progressOf(options)),
+      SILENCE_MS + Math.round(content.size / REPLICATED_BYTES_PER_MS)
     );
-    return JSON.parse(await answer.text());
+    return JSON.parse(await response.text());
   }
   /** Downloads the whole file into memory. To stream it, `fetch` its link. */
   async download(id, options = {}) {
     const { width, height, signal } = options;
     const input = { path: { file: id }, query: { width, height }, signal };
-    return this.#quorate.transfer("get", "/v1/files/{file}", input, receiving(progressOf(options)), SILENCE_MS);
+    return this.#quorate.transfer("get", "/v1/files/{file}", input, downloadTransfer(progressOf(options)), SILENCE_MS);
   }
   /**
    * Returns a URL for `<img>`, `<audio>` or `<video>` on the node that responded last. It expires after a few minutes.
    */
   async link(id, { width, height, fresh = false } = {}) {
-    const kept = this.#links.get(id);
-    const isGood = kept && (fresh ? kept.keptUntil === Infinity : kept.keptUntil > Date.now());
-    const path = await (isGood ? kept : this.#ask(id)).path;
+    const cached = this.#links.get(id);
+    const isUsable = cached && (fresh ? cached.cachedUntil === Infinity : cached.cachedUntil > Date.now());
+    const path = await (isUsable ? cached : this.#requestLink(id)).path;
     const size = Object.entries({ width, height }).map(
       ([side, pixels]) => pixels === void 0 ? "" : `&${side}=${pixels}`
     );
     return this.#quorate.node + path + size.join("");
   }
-  #ask(id) {
+  #requestLink(id) {
     const link = {
-      keptUntil: Infinity,
+      cachedUntil: Infinity,
       path: this.#quorate.post("/v1/files/{file}/link", { path: { file: id } }).then(
         ({ url, expires_at }) => {
           const now = Date.now();
-          link.keptUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_KEPT, LINK_KEPT_MAX_MS);
+          link.cachedUntil = now + Math.min((Date.parse(expires_at) - now) * LINK_CACHE_FRACTION, LINK_CACHE_MAX_MS);
           return url;
         },
         (error) => {
-          link.keptUntil = 0;
+          link.cachedUntil = 0;
           throw error;
         }
       )
@@ -614,11 +614,11 @@ var Files = class {
 };
 function progressOf({ onProgress }) {
   return (bytes, total) => {
-    guarded(() => onProgress?.(bytes, total));
+    runCallback(() => onProgress?.(bytes, total));
   };
 }
 
-// ../sdk/typescript/src/notifications.ts
+// ../sdk/typescript/src/client/notifications.ts
 var Notifications = class {
   #quorate;
   /** @internal */
@@ -657,11 +657,11 @@ function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }) {
   return { endpoint, keys: { p256dh, auth } };
 }
 
-// ../sdk/typescript/src/position.ts
-function later(one, other) {
+// ../sdk/typescript/src/client/position.ts
+function laterPosition(one, other) {
   const [a, b] = [one, other].map((position) => position.split(".").map(Number));
-  for (let place = 0; place < 3; place += 1) {
-    const difference = (a?.[place] ?? 0) - (b?.[place] ?? 0);
+  for (let index = 0; index < 3; index += 1) {
+    const difference = (a?.[index] ?? 0) - (b?.[index] ?? 0);
     if (difference !== 0) {
       return difference > 0 ? one : other;
     }
@@ -669,26 +669,26 @@ function later(one, other) {
   return other;
 }
 
-// ../sdk/typescript/src/random.ts
+// ../sdk/typescript/src/util/random.ts
 function randomId() {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-// ../sdk/typescript/src/search.ts
+// ../sdk/typescript/src/client/search.ts
 async function search(quorate, q, options) {
-  const { before, after, signal, ...rest2 } = options;
-  return quorate.get("/v1/search", { query: { ...rest2, q, before: timeOf(before), after: timeOf(after) }, signal });
+  const { before, after, signal, ...rest } = options;
+  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
 }
 function timeOf(time) {
   return time instanceof Date ? time.toISOString() : time;
 }
 
-// ../sdk/typescript/src/transport.ts
+// ../sdk/typescript/src/client/transport.ts
 var GRACE_MS = 500;
 var REQUEST_TIMEOUT_MAX_MS = 6e4;
 var CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
-var ABOUT_ONE_NODE = ["no_leader", "not_ready", "shutting_down"];
+var NODE_SPECIFIC_CODES = ["no_leader", "not_ready", "shutting_down"];
 var TRANSFERS_MAX = 5;
 var Transport = class {
   #nodes;
@@ -698,19 +698,19 @@ var Transport = class {
     this.#random = random;
   }
   /** Sends the request, and returns the response's headers and its whole body as text. */
-  async call(request, times, signal) {
-    return this.#perform(request, times, signal, async (response) => ({
+  async call(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, async (response) => ({
       headers: response.headers,
       text: await response.text()
     }));
   }
   /** Like `call`, but returns the body as a `Blob`. */
-  async blob(request, times, signal) {
-    return this.#perform(request, times, signal, (response) => response.blob());
+  async blob(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, (response) => response.blob());
   }
   /** Opens a streaming response. The time limits apply only until its headers arrive. */
-  async open(request, times, signal) {
-    return this.#perform(request, times, signal, (response, abort, node) => {
+  async open(request, timeouts, signal) {
+    return this.#perform(request, timeouts, signal, (response, abort, node) => {
       if (!response.body) {
         throw new TypeError("this runtime cannot read the body of an answer as a stream");
       }
@@ -725,7 +725,7 @@ var Transport = class {
       return { chunks: response.body.getReader(), close, lost };
     });
   }
-  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, take) {
+  async #perform(request, { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }, signal, read2) {
     let deadline = performance.now() + deadlineMs;
     let transfers = 0;
     let uncertain = false;
@@ -749,27 +749,27 @@ var Transport = class {
         pauseMs = 0;
         continue;
       }
-      const answerMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
-      const budgetMs = Math.min(answerMs + pollMs, leftMs);
-      const nodeMs = nodeTimeMs(answerMs);
+      const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(responseMs + pollMs, leftMs);
+      const nodeMs = nodeTimeMs(responseMs);
       const began = performance.now();
       let movedAt = began;
-      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, take, () => {
+      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, read2, () => {
         movedAt = performance.now();
       });
       if (movedAt > began && transfers++ < TRANSFERS_MAX) {
         deadline += movedAt - began;
       }
-      if ("answer" in outcome) {
-        this.#nodes.served(node);
-        return outcome.answer;
+      if ("result" in outcome) {
+        this.#nodes.succeeded(node);
+        return outcome.result;
       }
       if ("refused" in outcome) {
-        this.#nodes.served(node);
-        throw settled(request, outcome.refused, uncertain);
+        this.#nodes.succeeded(node);
+        throw refusalError(request, outcome.refused, uncertain);
       }
-      const { problem, retryAfterMs } = outcome.again;
-      uncertain ||= outcome.again.uncertain;
+      const { problem, retryAfterMs } = outcome.retry;
+      uncertain ||= outcome.retry.uncertain;
       if (problem.code !== void 0 || last.code === void 0) {
         last = { ...problem, detail: `${node.url}: ${problem.detail}` };
       }
@@ -777,13 +777,13 @@ var Transport = class {
         throw new QuorateError({ ...last, outcome: "unknown" });
       }
       if (problem.code === "rate_limited") {
-        pauseMs = Math.max(retryAfterMs, pauseAfter(throttled++, this.#random()));
+        pauseMs = Math.max(retryAfterMs, backoffMs(throttled++, this.#random()));
       } else {
         this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
       }
     }
   }
-  async #attempt(node, request, budgetMs, nodeMs, signal, take, moved) {
+  async #attempt(node, request, budgetMs, nodeMs, signal, read2, moved) {
     const isWrite = request.method !== "GET";
     const abort = new AbortController();
     const stop = () => {
@@ -791,7 +791,7 @@ var Transport = class {
     };
     signal?.addEventListener("abort", stop, { once: true });
     let timer = setTimeout(stop, budgetMs);
-    const goOn = () => {
+    const restartTimer = () => {
       if (!abort.signal.aborted) {
         clearTimeout(timer);
         timer = setTimeout(stop, budgetMs);
@@ -808,21 +808,21 @@ var Transport = class {
         credentials: "omit",
         signal: abort.signal
       };
-      const response = await (request.transfer ? request.transfer(url, attempt, goOn) : fetch(url, attempt));
+      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
       if (response.ok) {
-        return { answer: await take(response, stop, node) };
+        return { result: await read2(response, stop, node) };
       }
       const problem = await problemOf(response);
       const { status } = response;
       if (status < 500 && status !== 408 && status !== 429 || status === 507) {
         return { refused: problem };
       }
-      const retryAfterMs = ABOUT_ONE_NODE.includes(problem.code) ? 0 : retryAfter(response.headers);
-      return { again: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
+      const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
+      return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
     } catch (error) {
       signal?.throwIfAborted();
       const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
-      return { again: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
+      return { retry: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
     } finally {
       if (request.transfer) {
         stop();
@@ -836,10 +836,10 @@ function nodeTimeMs(budgetMs) {
   const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
   return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
 }
-function settled(request, problem, uncertain) {
+function refusalError(request, problem, uncertain) {
   const isKeyed = "idempotency-key" in request.headers;
-  const isOpen = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
-  return new QuorateError(isOpen ? { ...problem, outcome: "unknown" } : problem);
+  const isUnknown = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
+  return new QuorateError(isUnknown ? { ...problem, outcome: "unknown" } : problem);
 }
 async function problemOf(response) {
   const text = await response.text();
@@ -875,10 +875,10 @@ function describe(error) {
   return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
 }
 
-// ../sdk/typescript/src/quorate.ts
+// ../sdk/typescript/src/client/quorate.ts
 var STORAGE_KEY = "quorate.session";
-var PROLONG_AFTER = 0.8;
-var PROLONG_PAUSE_MIN_MS = 1e3;
+var EXTEND_AFTER = 0.8;
+var EXTEND_PAUSE_MIN_MS = 1e3;
 var TIMER_MAX_MS = 2 ** 31 - 1;
 var WITHOUT_KEY = [
   "/v1/files/{file}/link",
@@ -894,7 +894,7 @@ var Quorate = class extends Store {
   files = new Files(this);
   notifications = new Notifications(this);
   #options;
-  #times;
+  #timeouts;
   #nodes;
   #transport;
   /** Unused with `getJwt`: the app then decides who the user is, and a stored session may belong to another user. */
@@ -903,16 +903,16 @@ var Quorate = class extends Store {
   /** True from `signOut()` until the next sign-in or `resume()`. */
   #isSignedOut = false;
   #renewal;
-  #prolonging;
+  #extendTimer;
   /** The position of this client's newest write. */
-  #written = "";
+  #lastWritePosition = "";
   constructor(options = {}) {
     super();
     const page = globalThis;
     const { nodes = page.location ? [page.location.origin] : [], random = Math.random } = options;
     this.#options = options;
     this.#storage = options.getJwt ? void 0 : options.storage;
-    this.#times = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
+    this.#timeouts = { deadlineMs: options.deadlineMs ?? 3e4, attemptMs: options.attemptMs ?? 5e3 };
     this.#nodes = new Nodes(nodes, random());
     this.#transport = new Transport(this.#nodes, random);
   }
@@ -930,9 +930,9 @@ var Quorate = class extends Store {
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     this.#isSignedOut = false;
-    this.#session ??= await this.#stored();
+    this.#session ??= await this.#loadSession();
     if (this.#session) {
-      this.#prolongInTime();
+      this.#scheduleExtension();
       this.notify();
     } else if (this.#options.getJwt && !this.isSignedIn) {
       await this.#signIn({ jwt: await this.#options.getJwt() });
@@ -986,12 +986,14 @@ var Quorate = class extends Store {
   /** @internal Uploads or downloads a file. A node may be silent for `moreMs` longer than in other calls. */
   transfer(method, path, input, transfer, moreMs) {
     const request = { ...this.#request(method, path, input, void 0), transfer };
-    const times = { deadlineMs: this.#times.deadlineMs + moreMs, attemptMs: this.#times.attemptMs + moreMs };
-    return this.#signedIn((token) => this.#transport.blob(withToken(request, token), times, input.signal));
+    const timeouts = { deadlineMs: this.#timeouts.deadlineMs + moreMs, attemptMs: this.#timeouts.attemptMs + moreMs };
+    return this.#withSession((token) => this.#transport.blob(withToken(request, token), timeouts, input.signal));
   }
   /** @internal Opens a streaming response. */
   openStream(path, signal) {
-    return this.#signedIn((token) => this.#transport.open(this.#request("get", path, {}, token), this.#times, signal));
+    return this.#withSession(
+      (token) => this.#transport.open(this.#request("get", path, {}, token), this.#timeouts, signal)
+    );
   }
   async #signIn(credentials) {
     const text = await this.#send(this.#request("post", "/v1/sessions", { body: credentials }, void 0));
@@ -1007,15 +1009,15 @@ var Quorate = class extends Store {
   async #call(method, path, [input = {}]) {
     const request = this.#request(method, path, input, void 0);
     const { wait_ms: waitMs = 0 } = input.body ?? input.query ?? {};
-    const { deadlineMs = this.#times.deadlineMs + waitMs, attemptMaxMs } = input;
-    const times = { ...this.#times, waitMs, deadlineMs, attemptMaxMs };
-    const text = await this.#signedIn((token) => this.#send(withToken(request, token), times, input.signal));
+    const { deadlineMs = this.#timeouts.deadlineMs + waitMs, attemptMaxMs } = input;
+    const timeouts = { ...this.#timeouts, waitMs, deadlineMs, attemptMaxMs };
+    const text = await this.#withSession((token) => this.#send(withToken(request, token), timeouts, input.signal));
     return text === "" ? void 0 : JSON.parse(text);
   }
-  async #send(request, times = this.#times, signal) {
-    const { headers, text } = await this.#transport.call(request, times, signal);
+  async #send(request, timeouts = this.#timeouts, signal) {
+    const { headers, text } = await this.#transport.call(request, timeouts, signal);
     if (request.method !== "GET") {
-      this.#written = later(this.#written, headers.get("x-quorate-position") ?? "");
+      this.#lastWritePosition = laterPosition(this.#lastWritePosition, headers.get("x-quorate-position") ?? "");
     }
     return text;
   }
@@ -1027,8 +1029,8 @@ var Quorate = class extends Store {
       headers["content-type"] = "application/json";
     }
     if (method === "get") {
-      if (query?.level === "local" && this.#written !== "") {
-        headers["x-quorate-min-position"] = this.#written;
+      if (query?.level === "local" && this.#lastWritePosition !== "") {
+        headers["x-quorate-min-position"] = this.#lastWritePosition;
       }
     } else if (!isOnce && !input.withoutKey && !WITHOUT_KEY.includes(template) && !hasClientId(body)) {
       headers["idempotency-key"] = randomId();
@@ -1046,14 +1048,14 @@ var Quorate = class extends Store {
     return withToken(request, token);
   }
   /** Makes the call with the current token. On a 401, renews the session if possible and tries once more. */
-  async #signedIn(call) {
+  async #withSession(call) {
     const session = this.#session;
     const token = session?.token ?? this.#options.token;
     try {
       return await call(token);
     } catch (error) {
-      const isSamePerson = () => !session || this.#session?.user === session.user;
-      if (!hasCode(error, "unauthenticated") || !await this.#hasSession(token) || !isSamePerson()) {
+      const isSameUser = () => !session || this.#session?.user === session.user;
+      if (!hasCode(error, "unauthenticated") || !await this.#hasSession(token) || !isSameUser()) {
         throw error;
       }
       return call(this.#session?.token);
@@ -1087,16 +1089,16 @@ var Quorate = class extends Store {
     await this.#signIn({ jwt: await this.#options.getJwt() });
     return this.isSignedIn;
   }
-  async #stored() {
+  async #loadSession() {
     return parseSession(await this.#storage?.getItem(STORAGE_KEY) ?? null);
   }
   async #setSession(session) {
     const before = this.#session;
     this.#session = session;
-    this.#prolongInTime();
+    this.#scheduleExtension();
     if (session) {
       await this.#storage?.setItem(STORAGE_KEY, JSON.stringify(session));
-    } else if ((await this.#stored())?.token === before?.token) {
+    } else if ((await this.#loadSession())?.token === before?.token) {
       await this.#storage?.removeItem(STORAGE_KEY);
     }
     this.notify();
@@ -1105,37 +1107,37 @@ var Quorate = class extends Store {
    * Schedules the session's extension. Asks a node for the remaining lifetime, because this machine's clock may be
    * wrong. If that fails, the next 401 renews the session.
    */
-  #prolongInTime() {
-    clearTimeout(this.#prolonging);
+  #scheduleExtension() {
+    clearTimeout(this.#extendTimer);
     const { getJwt } = this.#options;
     const session = this.#session;
     if (!getJwt || !session) {
       return;
     }
-    const prolong = async () => {
+    const extend = async () => {
       const body = { jwt: await getJwt() };
       const text = await this.#send(this.#request("post", "/v1/sessions", { body }, session.token));
       if (this.#session === session) {
         await this.#setSession({ ...session, ...JSON.parse(text) });
       }
     };
-    const plan = async () => {
+    const schedule = async () => {
       const { sessions } = await this.get("/v1/sessions");
       const current = sessions.find((one) => one.current);
       if (current && this.#session === session) {
-        const waitMs = Math.max(current.expires_in_ms * PROLONG_AFTER, PROLONG_PAUSE_MIN_MS);
-        this.#prolonging = setTimeout(
+        const waitMs = Math.max(current.expires_in_ms * EXTEND_AFTER, EXTEND_PAUSE_MIN_MS);
+        this.#extendTimer = setTimeout(
           () => {
-            prolong().catch(() => {
-              this.#prolongInTime();
+            extend().catch(() => {
+              this.#scheduleExtension();
             });
           },
           Math.min(waitMs, TIMER_MAX_MS)
         );
-        this.#prolonging.unref?.();
+        this.#extendTimer.unref?.();
       }
     };
-    plan().catch(() => void 0);
+    schedule().catch(() => void 0);
   }
 };
 function withToken(request, token) {
@@ -1153,8 +1155,8 @@ function parseSession(text) {
   }
 }
 
-// ../sdk/typescript/src/message.ts
-function stored(message, me) {
+// ../sdk/typescript/src/chat/message.ts
+function toStored(message, me) {
   const isMine = message.sender_id === me.id && message.client_id !== void 0;
   return {
     ...message,
@@ -1167,17 +1169,17 @@ function stored(message, me) {
 function keyOf(clientId) {
   return `client ${clientId}`;
 }
-function edited(message, { rev, text, edited_at, mentions }) {
+function applyEdit(message, { rev, text, edited_at, mentions }) {
   if (rev <= message.rev || message.redacted_at !== void 0) {
     return message;
   }
   return { ...message, rev, text, edited_at, mentions };
 }
-function redacted(message, { rev, redacted_at }) {
-  const gone = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
-  return { ...message, ...gone, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
+function applyRedaction(message, { rev, redacted_at }) {
+  const cleared = { text: void 0, mentions: void 0, attributes: void 0, files: void 0 };
+  return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
 }
-function reacted(message, event, me) {
+function applyReaction(message, event, me) {
   const { key, count, user, removed = false } = event;
   const before = message.reactions.find((reaction2) => reaction2.key === key);
   const mine = user === me.user ? !removed : before?.mine ?? false;
@@ -1191,24 +1193,24 @@ function reacted(message, event, me) {
     reactions: before ? message.reactions.map((one) => one === before ? reaction : one) : [...others, reaction]
   };
 }
-function answered(message, answer) {
-  const isNew = answer.seq > (message.last_reply ?? 0);
-  return isNew ? { ...message, replies: message.replies + 1, last_reply: answer.seq } : message;
+function applyReply(message, reply) {
+  const isNew = reply.seq > (message.last_reply ?? 0);
+  return isNew ? { ...message, replies: message.replies + 1, last_reply: reply.seq } : message;
 }
 
-// ../sdk/typescript/src/outbox.ts
+// ../sdk/typescript/src/chat/outbox.ts
 var WAITING_MAX = 1e3;
 var Outbox = class {
   #room;
-  #settled = /* @__PURE__ */ new Map();
+  #resolvers = /* @__PURE__ */ new Map();
   #messages = [];
   #isSending = false;
-  #isOver = false;
+  #isClosed = false;
   constructor(room) {
     this.#room = room;
   }
   /** Returns the outbox's messages that are not in `arrived`. */
-  besides(arrived) {
+  excluding(arrived) {
     if (this.#messages.length === 0) {
       return this.#messages;
     }
@@ -1241,27 +1243,27 @@ var Outbox = class {
         this.#remove(client_id, "failed");
       }
     };
-    const settled2 = new Promise((resolve) => {
-      this.#settled.set(client_id, resolve);
+    const settled = new Promise((resolve) => {
+      this.#resolvers.set(client_id, resolve);
     });
     this.#set([...this.#messages, pending]);
     void this.send();
-    return settled2;
+    return settled;
   }
   /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
   arrived(message) {
     if (message.client_id !== void 0 && message.sender_id === this.#room.me().id) {
       this.#remove(message.client_id);
-      this.#settle(message.client_id, stored(message, this.#room.me()));
+      this.#settle(message.client_id, toStored(message, this.#room.me()));
     }
   }
   /** Drops the sent messages up to this seq, because the feed will not deliver them. */
-  forgetSent(lastSeq) {
+  dropSent(lastSeq) {
     this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
   }
   /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
   end() {
-    this.#isOver = true;
+    this.#isClosed = true;
     const waiting = this.#messages.find((one) => one.state === "pending");
     if (waiting) {
       this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
@@ -1269,10 +1271,10 @@ var Outbox = class {
   }
   /** Sends the pending messages in order, including those that failed because no node was reachable. */
   async send() {
-    if (this.#messages.some(hasFoundNoNode)) {
-      this.#set(this.#messages.map((one) => hasFoundNoNode(one) ? again(one) : one));
+    if (this.#messages.some(failedUnreachable)) {
+      this.#set(this.#messages.map((one) => failedUnreachable(one) ? toPending(one) : one));
     }
-    if (this.#isOver) {
+    if (this.#isClosed) {
       this.end();
     }
     if (this.#isSending) {
@@ -1283,7 +1285,7 @@ var Outbox = class {
     for (let next = this.#messages.find(isPending); next?.state === "pending"; next = this.#messages.find(isPending)) {
       const { client_id } = next;
       try {
-        const sent = this.#stored(next, await this.#room.post(bodyOf(next)));
+        const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
         if (sent.seq > this.#room.lastSeq()) {
           this.#replace(client_id, () => sent);
         } else {
@@ -1316,31 +1318,31 @@ var Outbox = class {
     const message = this.#messages.find((one) => one.client_id === clientId);
     if (message?.state === "failed") {
       if (isRefusal(message.error)) {
-        this.#set([...this.#messages.filter((one) => one !== message), again(message)]);
+        this.#set([...this.#messages.filter((one) => one !== message), toPending(message)]);
       }
       void this.send();
     }
   }
-  #stored(message, sent) {
+  #toStored(message, sent) {
     const { status: _, ...known } = sent;
-    return stored(
+    return toStored(
       { kind: "text", ...bodyOf(message), files: message.files, ...known, sender_id: this.#room.me().id },
       this.#room.me()
     );
   }
   #settle(clientId, message) {
-    this.#settled.get(clientId)?.(message);
-    this.#settled.delete(clientId);
+    this.#resolvers.get(clientId)?.(message);
+    this.#resolvers.delete(clientId);
   }
   #replace(clientId, change) {
     this.#set(this.#messages.map((one) => one.client_id === clientId ? change(one) : one));
   }
   #remove(clientId, only) {
-    const rest2 = this.#messages.filter(
+    const rest = this.#messages.filter(
       (one) => one.client_id !== clientId || only !== void 0 && one.state !== only
     );
-    if (rest2.length < this.#messages.length) {
-      this.#set(rest2);
+    if (rest.length < this.#messages.length) {
+      this.#set(rest);
     }
   }
   #set(messages) {
@@ -1348,29 +1350,29 @@ var Outbox = class {
     this.#room.changed();
   }
 };
-function hasFoundNoNode(message) {
+function failedUnreachable(message) {
   return message.state === "failed" && !isRefusal(message.error);
 }
-function again(message) {
-  const { error: _, ...rest2 } = message;
-  return { ...rest2, state: "pending" };
+function toPending(message) {
+  const { error: _, ...rest } = message;
+  return { ...rest, state: "pending" };
 }
 function bodyOf(message) {
   const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
   return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
 }
 
-// ../sdk/typescript/src/receipts.ts
+// ../sdk/typescript/src/chat/receipts.ts
 var Receipts = class {
   #quorate;
   #path;
   #changed;
   #all = /* @__PURE__ */ new Map();
   /** The seq up to which the user has read. */
-  #toTell = 0;
+  #localRead = 0;
   /** The read position that the cluster has confirmed. */
-  #told = 0;
-  #isTelling = false;
+  #confirmedRead = 0;
+  #isFlushing = false;
   isLoaded = false;
   constructor(quorate, room, changed) {
     this.#quorate = quorate;
@@ -1388,58 +1390,58 @@ var Receipts = class {
     });
     this.isLoaded = true;
     for (const receipt of receipts) {
-      this.take(receipt);
+      this.apply(receipt);
     }
   }
   /** Applies a receipt. Receipts only move forward, so their order does not matter. */
-  take({ user, delivered, read: read2 }) {
+  apply({ user, delivered, read: read2 }) {
     const before = this.#all.get(user) ?? { delivered: 0, read: 0 };
     if (delivered > before.delivered || read2 > before.read) {
-      const reading = { delivered: Math.max(delivered, before.delivered), read: Math.max(read2, before.read) };
-      this.#all = new Map(this.#all).set(user, reading);
+      const merged = { delivered: Math.max(delivered, before.delivered), read: Math.max(read2, before.read) };
+      this.#all = new Map(this.#all).set(user, merged);
       this.#changed();
     }
   }
   /** Marks a message's sender as having read up to it. Nodes send no receipt event for that. */
   sent({ sender, seq, thread, kind }) {
     if (this.isLoaded && thread === void 0 && kind !== "system") {
-      this.take({ user: sender, delivered: seq, read: seq });
+      this.apply({ user: sender, delivered: seq, read: seq });
     }
   }
   /** Returns whether the event predates the user's latest read position. */
   isOutdated(event) {
-    return event.read < this.#toTell;
+    return event.read < this.#localRead;
   }
   markRead(seq) {
-    this.#toTell = Math.max(this.#toTell, seq);
-    void this.tell();
+    this.#localRead = Math.max(this.#localRead, seq);
+    void this.flush();
   }
   end() {
-    this.#toTell = this.#told;
+    this.#localRead = this.#confirmedRead;
   }
   /** Sends the user's read position if it has advanced. After a failure, it is sent again when the feed reconnects. */
-  async tell() {
-    if (this.#isTelling) {
+  async flush() {
+    if (this.#isFlushing) {
       return;
     }
-    this.#isTelling = true;
+    this.#isFlushing = true;
     try {
-      while (this.#told < this.#toTell) {
-        const read2 = this.#toTell;
+      while (this.#confirmedRead < this.#localRead) {
+        const read2 = this.#localRead;
         await this.#quorate.put("/v1/rooms/{room}/receipts", { path: this.#path, body: { read: read2 } });
-        this.#told = read2;
+        this.#confirmedRead = read2;
       }
     } catch (error) {
       if (isRefusal(error)) {
-        this.#toTell = this.#told;
+        this.#localRead = this.#confirmedRead;
       }
     } finally {
-      this.#isTelling = false;
+      this.#isFlushing = false;
     }
   }
 };
 
-// ../sdk/typescript/src/summary.ts
+// ../sdk/typescript/src/chat/summary.ts
 var MENTIONS_MAX = 100;
 function withMessage(summary, message, me) {
   const before = summary.last_message;
@@ -1475,11 +1477,14 @@ function withEdit(summary, event) {
   if (last?.seq !== event.data.seq) {
     return summary;
   }
-  return { ...summary, last_message: event.event === "edit" ? edited(last, event.data) : redacted(last, event.data) };
+  return {
+    ...summary,
+    last_message: event.event === "edit" ? applyEdit(last, event.data) : applyRedaction(last, event.data)
+  };
 }
 
-// ../sdk/typescript/src/timeline.ts
-var MEANWHILE_MAX = 1e3;
+// ../sdk/typescript/src/chat/timeline.ts
+var BUFFERED_EVENTS_MAX = 1e3;
 var Timeline = class {
   #me;
   #max;
@@ -1487,7 +1492,7 @@ var Timeline = class {
   #messages = [];
   #loading;
   /** The events that arrived while a page was loading. They are applied again, because the page may be older. */
-  #meanwhile = [];
+  #buffered = [];
   hasOlder = false;
   hasNewer = false;
   isLoaded = false;
@@ -1503,7 +1508,7 @@ var Timeline = class {
   get isLoading() {
     return this.#loading !== void 0;
   }
-  forget() {
+  unload() {
     this.#messages = [];
     this.isLoaded = this.hasOlder = this.hasNewer = false;
     this.#changed();
@@ -1513,31 +1518,31 @@ var Timeline = class {
     this.hasNewer = this.isLoaded;
     this.#changed();
   }
-  /** Loads one page at a time. `what` identifies the page, so that concurrent calls for it share one request. */
-  async load(what, join, ask) {
+  /** Loads one page at a time. `pageKey` identifies the page, so that concurrent calls for it share one request. */
+  async load(pageKey, join, fetchPage) {
     while (this.#loading) {
-      const { what: other, done: done2 } = this.#loading;
-      if (other === what) {
+      const { pageKey: other, done: done2 } = this.#loading;
+      if (other === pageKey) {
         return done2;
       }
       await done2.catch(() => void 0);
     }
-    const done = this.#load(join, ask).finally(() => {
+    const done = this.#load(join, fetchPage).finally(() => {
       this.#loading = void 0;
-      this.#meanwhile = [];
+      this.#buffered = [];
       this.#changed();
     });
-    this.#loading = { what, done };
+    this.#loading = { pageKey, done };
     this.#changed();
     return done;
   }
-  async #load(join, ask) {
+  async #load(join, fetchPage) {
     let page;
     do {
-      this.#meanwhile = [];
-      page = await ask();
-    } while (this.#meanwhile.length > MEANWHILE_MAX);
-    const messages = page.messages.map((message) => stored(message, this.#me()));
+      this.#buffered = [];
+      page = await fetchPage();
+    } while (this.#buffered.length > BUFFERED_EVENTS_MAX);
+    const messages = page.messages.map((message) => toStored(message, this.#me()));
     const [first, last] = [this.#messages[0]?.seq ?? Infinity, this.#messages.at(-1)?.seq ?? 0];
     if (join === "before") {
       const all = [...messages.filter(({ seq }) => seq < first), ...this.#messages];
@@ -1554,38 +1559,38 @@ var Timeline = class {
       this.hasOlder = page.hasOlder;
       this.hasNewer = page.hasNewer;
     }
-    for (const event of this.#meanwhile) {
-      this.#fold(event);
+    for (const event of this.#buffered) {
+      this.#applyEvent(event);
     }
   }
-  take(event) {
-    if (this.#loading && this.#meanwhile.length <= MEANWHILE_MAX) {
-      this.#meanwhile.push(event);
+  apply(event) {
+    if (this.#loading && this.#buffered.length <= BUFFERED_EVENTS_MAX) {
+      this.#buffered.push(event);
     }
     const before = this.#messages;
-    this.#fold(event);
+    this.#applyEvent(event);
     if (this.#messages !== before) {
       this.#changed();
     }
   }
-  #fold(event) {
+  #applyEvent(event) {
     switch (event.event) {
       case "message":
-        this.#add(stored(event.data, this.#me()));
+        this.#add(toStored(event.data, this.#me()));
         break;
       case "edit":
-        this.#replace(event.data.seq, (message) => edited(message, event.data));
+        this.#replace(event.data.seq, (message) => applyEdit(message, event.data));
         break;
       case "redact":
-        this.#replace(event.data.seq, (message) => ({ ...redacted(message, event.data), reactions: [] }));
+        this.#replace(event.data.seq, (message) => ({ ...applyRedaction(message, event.data), reactions: [] }));
         break;
       case "reaction":
-        this.#replace(event.data.seq, (message) => reacted(message, event.data, this.#me()));
+        this.#replace(event.data.seq, (message) => applyReaction(message, event.data, this.#me()));
     }
   }
   #add(message) {
     if (message.thread !== void 0) {
-      this.#replace(message.thread, (root) => answered(root, message));
+      this.#replace(message.thread, (root) => applyReply(root, message));
     }
     if (message.seq <= (this.#messages.at(-1)?.seq ?? 0)) {
       return;
@@ -1611,7 +1616,7 @@ var Timeline = class {
   }
 };
 
-// ../sdk/typescript/src/thread.ts
+// ../sdk/typescript/src/chat/thread.ts
 var PAGE = 100;
 var Thread = class extends Store {
   /** The seq of the message that started the thread. */
@@ -1647,7 +1652,7 @@ var Thread = class extends Store {
   /** The loaded replies, oldest first, followed by those that are still being sent. */
   get messages() {
     const { messages } = this.#timeline;
-    this.#messages ??= [...messages, ...this.#outbox.besides(messages)].filter(({ thread }) => thread === this.seq);
+    this.#messages ??= [...messages, ...this.#outbox.excluding(messages)].filter(({ thread }) => thread === this.seq);
     return this.#messages;
   }
   get unread() {
@@ -1670,8 +1675,8 @@ var Thread = class extends Store {
   }
   /** Sends a reply to this thread, like `Room.send`. */
   async send(message) {
-    const answer = typeof message === "string" ? { text: message } : message;
-    const sent = this.#outbox.add({ ...answer, thread: this.seq });
+    const reply = typeof message === "string" ? { text: message } : message;
+    const sent = this.#outbox.add({ ...reply, thread: this.seq });
     this.#loadRest().catch(() => void 0);
     return sent;
   }
@@ -1694,19 +1699,19 @@ var Thread = class extends Store {
     this.#context.changes.add(this);
   }
   /** @internal */
-  take(event) {
+  apply(event) {
     if (event.event === "message") {
       const { seq, thread, sender_id } = event.data;
       if (thread === this.seq && seq > this.#lastSeq) {
         this.#lastSeq = seq;
         this.#unread = sender_id === this.#context.me().id ? 0 : this.#unread + 1;
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         this.pendingChanged();
       }
     } else if (event.event === "edit" || event.event === "redact" || event.event === "reaction") {
-      this.#timeline.take(event);
+      this.#timeline.apply(event);
       if (this.#root?.seq === event.data.seq && event.event !== "reaction") {
-        this.#root = event.event === "edit" ? edited(this.#root, event.data) : redacted(this.#root, event.data);
+        this.#root = event.event === "edit" ? applyEdit(this.#root, event.data) : applyRedaction(this.#root, event.data);
         this.pendingChanged();
       }
     }
@@ -1716,8 +1721,8 @@ var Thread = class extends Store {
       await this.loadNewer();
     }
   }
-  async #load(what, join, cursor) {
-    await this.#timeline.load(what, join, async () => {
+  async #load(pageKey, join, cursor) {
+    await this.#timeline.load(pageKey, join, async () => {
       const page = await this.#page(cursor);
       this.#root = page.message;
       this.#unread = page.unread;
@@ -1741,10 +1746,10 @@ var Thread = class extends Store {
   }
 };
 
-// ../sdk/typescript/src/typing.ts
-var FORGOTTEN_AFTER_MS = 6e3;
-var SAID_EVERY_MS = 3e3;
-var Typists = class {
+// ../sdk/typescript/src/chat/typing.ts
+var EXPIRES_AFTER_MS = 6e3;
+var REPORT_INTERVAL_MS = 3e3;
+var TypingUsers = class {
   #changed;
   #timers = /* @__PURE__ */ new Map();
   names = [];
@@ -1756,10 +1761,10 @@ var Typists = class {
     clearTimeout(this.#timers.get(user));
     this.#timers.delete(user);
     if (isTyping) {
-      const forget = () => {
+      const expire = () => {
         this.set(user, false);
       };
-      this.#timers.set(user, setTimeout(forget, FORGOTTEN_AFTER_MS));
+      this.#timers.set(user, setTimeout(expire, EXPIRES_AFTER_MS));
     }
     if (isTyping !== wasTyping) {
       this.names = [...this.#timers.keys()];
@@ -1772,28 +1777,28 @@ var Typists = class {
     }
   }
 };
-var OwnTyping = class {
-  #say;
+var TypingReporter = class {
+  #report;
   /** When typing was last reported. `undefined` if the user is not shown as typing. */
-  #saidAt;
-  constructor(say) {
-    this.#say = say;
+  #reportedAt;
+  constructor(report) {
+    this.#report = report;
   }
   set(isTyping) {
     const now = performance.now();
-    const isDue = isTyping ? now - (this.#saidAt ?? -Infinity) >= SAID_EVERY_MS : this.#saidAt !== void 0;
+    const isDue = isTyping ? now - (this.#reportedAt ?? -Infinity) >= REPORT_INTERVAL_MS : this.#reportedAt !== void 0;
     if (isDue) {
-      this.#saidAt = isTyping ? now : void 0;
-      this.#say(isTyping).catch(() => void 0);
+      this.#reportedAt = isTyping ? now : void 0;
+      this.#report(isTyping).catch(() => void 0);
     }
   }
   /** Resets the state without a request, because sending a message clears the indicator. */
   sent() {
-    this.#saidAt = void 0;
+    this.#reportedAt = void 0;
   }
 };
 
-// ../sdk/typescript/src/room.ts
+// ../sdk/typescript/src/chat/room.ts
 var PAGE2 = 50;
 var THREADS_MAX = 20;
 var Room = class extends Store {
@@ -1801,16 +1806,16 @@ var Room = class extends Store {
   #context;
   #timeline;
   #outbox;
-  #typists;
+  #typingUsers;
   #typing;
   #receipts;
   #threads = /* @__PURE__ */ new Map();
   #summary;
   #messages;
   #pins;
-  #pinsAsked = 0;
+  #pinsRequestId = 0;
   #peer;
-  #isPeerAsked = false;
+  #isPeerRequested = false;
   /** @internal */
   constructor(context, summary) {
     super();
@@ -1836,8 +1841,8 @@ var Room = class extends Store {
         }
       }
     });
-    this.#typists = new Typists(changed);
-    this.#typing = new OwnTyping((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
+    this.#typingUsers = new TypingUsers(changed);
+    this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
     this.#receipts = new Receipts(quorate, summary.room, changed);
   }
   /** The room as the overview shows it, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
@@ -1861,7 +1866,7 @@ var Room = class extends Store {
    */
   get messages() {
     const { messages, hasNewer } = this.#timeline;
-    this.#messages ??= [...messages, ...hasNewer ? [] : this.#outbox.besides(messages)].filter(
+    this.#messages ??= [...messages, ...hasNewer ? [] : this.#outbox.excluding(messages)].filter(
       ({ thread }) => thread === void 0
     );
     return this.#messages;
@@ -1879,7 +1884,7 @@ var Room = class extends Store {
   }
   /** The other users who are typing. */
   get typing() {
-    return this.#typists.names;
+    return this.#typingUsers.names;
   }
   /** How far each member has read, after `loadReceipts()`. */
   get receipts() {
@@ -1894,8 +1899,8 @@ var Room = class extends Store {
    * arrives.
    */
   get peer() {
-    if (this.#summary.kind === "direct" && !this.#isPeerAsked) {
-      this.#isPeerAsked = true;
+    if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
+      this.#isPeerRequested = true;
       void this.#findPeer();
     }
     return this.#peer;
@@ -1970,10 +1975,10 @@ var Room = class extends Store {
     await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
   }
   async loadPins() {
-    this.#pinsAsked += 1;
-    const asked = this.#pinsAsked;
+    this.#pinsRequestId += 1;
+    const requestId = this.#pinsRequestId;
     const { pins } = await this.#context.quorate.get("/v1/rooms/{room}/pins", { path: { room: this.name } });
-    if (asked === this.#pinsAsked) {
+    if (requestId === this.#pinsRequestId) {
       this.#pins = pins;
       this.#context.changes.add(this);
     }
@@ -1994,7 +1999,7 @@ var Room = class extends Store {
     const thread = this.#threads.get(seq) ?? new Thread(this.#context, this.name, this.#outbox, seq);
     this.#threads.delete(seq);
     this.#threads.set(seq, thread);
-    forgetUnwatched(this.#threads, THREADS_MAX);
+    evictUnwatched(this.#threads, THREADS_MAX);
     return thread;
   }
   /** @internal */
@@ -2002,31 +2007,31 @@ var Room = class extends Store {
     return this.#timeline.isLoaded;
   }
   /** @internal */
-  forgetMessages() {
-    this.#timeline.forget();
-    forgetUnwatched(this.#threads, 0);
+  unloadMessages() {
+    this.#timeline.unload();
+    evictUnwatched(this.#threads, 0);
   }
   /** @internal Resends unsent messages and receipts after the feed has connected. */
   connected() {
     void this.#outbox.send();
-    void this.#receipts.tell();
+    void this.#receipts.flush();
   }
   /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
-  async renew(summary) {
+  async reload(summary) {
     this.#setSummary(summary);
-    this.#outbox.forgetSent(summary.last_seq);
-    const again2 = [...this.#threads.values()].filter((thread) => thread.isLoaded).map((thread) => thread.load());
+    this.#outbox.dropSent(summary.last_seq);
+    const reloads = [...this.#threads.values()].filter((thread) => thread.isLoaded).map((thread) => thread.load());
     if (this.hasMessages) {
       this.#timeline.detach();
-      again2.push(this.load());
+      reloads.push(this.load());
     }
     if (this.#pins) {
-      again2.push(this.loadPins());
+      reloads.push(this.loadPins());
     }
     if (this.#receipts.isLoaded) {
-      again2.push(this.loadReceipts());
+      reloads.push(this.loadReceipts());
     }
-    await Promise.allSettled(again2);
+    await Promise.allSettled(reloads);
   }
   /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
   refresh(summary) {
@@ -2038,29 +2043,29 @@ var Room = class extends Store {
   end() {
     this.#outbox.end();
     this.#receipts.end();
-    this.#typists.clear();
+    this.#typingUsers.clear();
   }
   /** @internal Applies a feed event for this room. */
-  take(event) {
+  apply(event) {
     const me = this.#context.me();
     switch (event.event) {
       case "message":
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         this.#outbox.arrived(event.data);
-        this.#typists.set(event.data.sender, false);
+        this.#typingUsers.set(event.data.sender, false);
         this.#receipts.sent(event.data);
         this.#setSummary(withMessage(this.#summary, event.data, me));
         break;
       case "edit":
       case "redact":
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         this.#setSummary(withEdit(this.#summary, event));
         break;
       case "reaction":
-        this.#timeline.take(event);
+        this.#timeline.apply(event);
         break;
       case "pin":
-        if (this.#pinsAsked > 0) {
+        if (this.#pinsRequestId > 0) {
           this.loadPins().catch(() => void 0);
         }
         break;
@@ -2078,20 +2083,20 @@ var Room = class extends Store {
         }
         break;
       case "receipt":
-        this.#receipts.take(event.data);
+        this.#receipts.apply(event.data);
         break;
       case "typing":
         if (event.data.user !== me.user) {
-          this.#typists.set(event.data.user, event.data.typing);
+          this.#typingUsers.set(event.data.user, event.data.typing);
         }
     }
     for (const thread of this.#threads.values()) {
-      thread.take(event);
+      thread.apply(event);
     }
   }
-  async #load(what, join, start) {
-    this.#context.loads(this);
-    await this.#timeline.load(what, join, async () => {
+  async #load(pageKey, join, start) {
+    this.#context.loadStarted(this);
+    await this.#timeline.load(pageKey, join, async () => {
       const { messages, more_before, more_after } = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
         path: { room: this.name },
         query: { ...start, limit: PAGE2, with: "reactions,replies" }
@@ -2109,7 +2114,7 @@ var Room = class extends Store {
       this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
       this.#setSummary({ ...this.#summary });
     } catch {
-      this.#isPeerAsked = false;
+      this.#isPeerRequested = false;
     }
   }
   #setSummary(summary) {
@@ -2121,8 +2126,8 @@ var Room = class extends Store {
   }
 };
 
-// ../sdk/typescript/src/rooms.ts
-var MEANWHILE_MAX2 = 1e3;
+// ../sdk/typescript/src/chat/rooms.ts
+var BUFFERED_EVENTS_MAX2 = 1e3;
 var Rooms = class {
   #context;
   #roomContext;
@@ -2131,7 +2136,7 @@ var Rooms = class {
   /** The rooms with messages in memory, least recently loaded first. */
   #loaded = /* @__PURE__ */ new Map();
   /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
-  #asked = /* @__PURE__ */ new Map();
+  #requests = /* @__PURE__ */ new Map();
   #list;
   #unread;
   constructor(context) {
@@ -2144,8 +2149,8 @@ var Rooms = class {
       summaryChanged: () => {
         this.#changed();
       },
-      loads: (room) => {
-        this.#loads(room);
+      loadStarted: (room) => {
+        this.#loadStarted(room);
       }
     };
   }
@@ -2172,21 +2177,21 @@ var Rooms = class {
   }
   /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
   async find(name) {
-    return this.#rooms.get(name) ?? this.#ask(name);
+    return this.#rooms.get(name) ?? this.#request(name);
   }
   /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
-  renew(summaries) {
+  reload(summaries) {
     const before = new Map(this.#rooms);
     const listed = new Set(summaries.map(({ room }) => room));
     this.#rooms.clear();
-    this.#asked.clear();
+    this.#requests.clear();
     for (const room of before.values()) {
       if (listed.has(room.name)) {
         continue;
       }
       if (room.isWatched) {
         this.#rooms.set(room.name, room);
-        void this.#renewAlone(room);
+        void this.#reloadUnlisted(room);
       } else {
         room.end();
       }
@@ -2195,7 +2200,7 @@ var Rooms = class {
       const room = before.get(summary.room);
       if (room?.summary.id === summary.id) {
         this.#rooms.set(room.name, room);
-        void room.renew(summary);
+        void room.reload(summary);
       } else {
         room?.end();
         this.#rooms.set(summary.room, new Room(this.#roomContext, summary));
@@ -2204,32 +2209,32 @@ var Rooms = class {
     this.#changed();
   }
   /** Applies a feed event to its room. */
-  take(event) {
+  apply(event) {
     if (!("room" in event.data)) {
       return;
     }
     const { room: name } = event.data;
-    const asked = this.#asked.get(name);
+    const pending = this.#requests.get(name);
     const room = this.#rooms.get(name);
     if (event.event === "left") {
-      this.#asked.delete(name);
+      this.#requests.delete(name);
       this.#remove(name);
-    } else if (asked) {
-      asked.events.push(event);
-      if (asked.events.length > MEANWHILE_MAX2) {
-        this.#asked.delete(name);
+    } else if (pending) {
+      pending.events.push(event);
+      if (pending.events.length > BUFFERED_EVENTS_MAX2) {
+        this.#requests.delete(name);
       }
     } else if (event.event === "member" && event.data.summary) {
       this.#add(event.data.summary);
     } else if (room) {
-      room.take(event);
+      room.apply(event);
       if (event.event === "message") {
         this.#rooms.delete(name);
         this.#rooms.set(name, room);
         this.#changed();
       }
     } else if (event.event === "message") {
-      this.#ask(name).catch(() => void 0);
+      this.#request(name).catch(() => void 0);
     }
   }
   connected() {
@@ -2241,41 +2246,41 @@ var Rooms = class {
     for (const name of [...this.#rooms.keys()]) {
       this.#remove(name);
     }
-    this.#asked.clear();
+    this.#requests.clear();
   }
-  #ask(name) {
-    const asked = this.#asked.get(name);
-    if (asked) {
-      return asked.found;
+  #request(name) {
+    const pending = this.#requests.get(name);
+    if (pending) {
+      return pending.promise;
     }
     const events = [];
-    const found = this.#found(name, events);
-    this.#asked.set(name, { found, events });
-    return found;
+    const promise = this.#fetchRoom(name, events);
+    this.#requests.set(name, { promise, events });
+    return promise;
   }
-  async #found(name, events) {
-    const isCurrent = () => this.#asked.get(name)?.events === events;
+  async #fetchRoom(name, events) {
+    const isCurrent = () => this.#requests.get(name)?.events === events;
     try {
-      const summary = await this.#summary(name);
+      const summary = await this.#fetchSummary(name);
       if (!isCurrent()) {
         return await this.find(name);
       }
-      this.#asked.delete(name);
+      this.#requests.delete(name);
       return this.#context.changes.batch(() => {
         const room = this.#add(summary);
         for (const event of events) {
-          this.take(event);
+          this.apply(event);
         }
         return room;
       });
     } catch (error) {
       if (isCurrent()) {
-        this.#asked.delete(name);
+        this.#requests.delete(name);
       }
       throw error;
     }
   }
-  async #summary(name) {
+  async #fetchSummary(name) {
     const { rooms } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
     const [summary] = rooms;
     if (!summary) {
@@ -2283,9 +2288,9 @@ var Rooms = class {
     }
     return summary;
   }
-  async #renewAlone(room) {
+  async #reloadUnlisted(room) {
     try {
-      await room.renew(await this.#summary(room.name));
+      await room.reload(await this.#fetchSummary(room.name));
     } catch (error) {
       if (isRefusal(error)) {
         this.#remove(room.name);
@@ -2302,7 +2307,7 @@ var Rooms = class {
     }
     this.#rooms.delete(room.name);
     this.#rooms.set(room.name, room);
-    forgetUnwatched(this.#rooms, this.#context.roomsMax);
+    evictUnwatched(this.#rooms, this.#context.roomsMax);
     this.#changed();
     return room;
   }
@@ -2312,14 +2317,14 @@ var Rooms = class {
     this.#loaded.delete(name);
     this.#changed();
   }
-  #loads(room) {
+  #loadStarted(room) {
     this.#loaded.delete(room.name);
     this.#loaded.set(room.name, room);
     const before = [...this.#loaded.values()];
-    forgetUnwatched(this.#loaded, this.#context.loadedRoomsMax);
+    evictUnwatched(this.#loaded, this.#context.loadedRoomsMax);
     for (const old of before) {
       if (!this.#loaded.has(old.name)) {
-        old.forgetMessages();
+        old.unloadMessages();
       }
     }
   }
@@ -2330,7 +2335,7 @@ var Rooms = class {
   }
 };
 
-// ../sdk/typescript/src/chat.ts
+// ../sdk/typescript/src/chat/chat.ts
 var OVERVIEW_PAGE = 200;
 var WATCHED_MAX = 500;
 var WATCHED_LENGTH_MAX = 24e3;
@@ -2338,16 +2343,16 @@ var PAUSE_MAX_MS3 = 1e4;
 var Chat = class extends Store {
   /** The underlying client, for all other calls of docs/API.md. */
   quorate;
-  #changes = new Changes();
+  #changes = new ChangeBatcher();
   #people;
   #rooms;
   #roomsMax;
   #listeners = /* @__PURE__ */ new Map();
   /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
-  #told = /* @__PURE__ */ new Map();
+  #lastEmittedSeq = /* @__PURE__ */ new Map();
   #me = { user: "", id: -1, role: "user" };
   #invitations = [];
-  #invitationsAsked = 0;
+  #invitationsRequestId = 0;
   #watched = [];
   #status = "closed";
   #feed;
@@ -2414,7 +2419,7 @@ var Chat = class extends Store {
   /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
   async resume() {
     try {
-      await this.#begin(() => this.quorate.resume());
+      await this.#start(() => this.quorate.resume());
     } catch (error) {
       if (!hasCode(error, "unauthenticated")) {
         throw error;
@@ -2424,19 +2429,19 @@ var Chat = class extends Store {
   }
   /** Signs in, and resolves when the rooms are loaded. */
   async signIn(credentials) {
-    await this.#begin(() => this.quorate.signIn(credentials));
+    await this.#start(() => this.quorate.signIn(credentials));
   }
   /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
   async signUp(user) {
-    await this.#begin(() => this.quorate.signUp(user));
+    await this.#start(() => this.quorate.signUp(user));
   }
   async signOut() {
-    this.#end("signed-out");
+    this.#stop("signed-out");
     await this.quorate.signOut();
   }
   /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
   close() {
-    this.#end("closed");
+    this.#stop("closed");
   }
   /** Returns a room that the user is a member of, and loads it if it is not in memory. */
   open(name) {
@@ -2495,7 +2500,7 @@ var Chat = class extends Store {
    */
   on(event, listener) {
     const listeners = this.#listeners.get(event) ?? /* @__PURE__ */ new Set();
-    const entry = { tell: listener };
+    const entry = { callback: listener };
     this.#listeners.set(event, listeners.add(entry));
     return () => {
       listeners.delete(entry);
@@ -2505,8 +2510,8 @@ var Chat = class extends Store {
    * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
    * overview is loaded.
    */
-  async #begin(signIn) {
-    this.#end("connecting");
+  async #start(signIn) {
+    this.#stop("connecting");
     const running = new AbortController();
     this.#running = running;
     try {
@@ -2518,27 +2523,27 @@ var Chat = class extends Store {
       }
     } finally {
       if (!this.#feed && !running.signal.aborted) {
-        this.#end(this.quorate.isSignedIn ? "closed" : "signed-out");
+        this.#stop(this.quorate.isSignedIn ? "closed" : "signed-out");
       }
     }
   }
   async #run(signal, ready) {
     let isReady = false;
-    const isOver = () => signal.aborted;
-    while (!isOver()) {
+    const isAborted = () => signal.aborted;
+    while (!isAborted()) {
       try {
         if (!this.#feed) {
-          this.#feed = await this.#overview(signal);
+          this.#feed = await this.#loadOverview(signal);
           ready();
           isReady = true;
         }
         await this.#feed.run(signal);
       } catch (error) {
-        if (isOver()) {
+        if (isAborted()) {
           return;
         }
         if (!this.quorate.isSignedIn) {
-          this.#end("signed-out");
+          this.#stop("signed-out");
           throw error;
         }
         if (isRefusal(error) && !isReady) {
@@ -2547,13 +2552,13 @@ var Chat = class extends Store {
         if (hasCode(error, "position_expired")) {
           this.#feed = void 0;
         }
-        const pauseMs = pauseAfter(this.#failures++, Math.random(), PAUSE_MAX_MS3);
+        const pauseMs = backoffMs(this.#failures++, Math.random(), PAUSE_MAX_MS3);
         await sleep(pauseMs, signal).catch(() => void 0);
       }
     }
   }
   /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
-  async #overview(signal) {
+  async #loadOverview(signal) {
     const me = await this.quorate.get("/v1/me", { signal });
     const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
     const rooms = [...first.rooms];
@@ -2564,14 +2569,14 @@ var Chat = class extends Store {
     }
     signal.throwIfAborted();
     this.#me = me;
-    this.#told.clear();
+    this.#lastEmittedSeq.clear();
     this.#invitations = first.invitations ?? [];
     this.#changes.batch(() => {
-      this.#rooms.renew(rooms.slice(0, this.#roomsMax));
+      this.#rooms.reload(rooms.slice(0, this.#roomsMax));
     });
     return new Feed(this.quorate, first.position, this.#watched, {
-      take: (events) => {
-        this.#take(events);
+      apply: (events) => {
+        this.#applyBatch(events);
       },
       connected: (isConnected) => {
         this.#setStatus(isConnected ? "online" : "connecting");
@@ -2582,65 +2587,65 @@ var Chat = class extends Store {
       }
     });
   }
-  #take(events) {
+  #applyBatch(events) {
     this.#changes.batch(() => {
       events.forEach((event) => {
-        this.#fold(event);
+        this.#applyEvent(event);
       });
     });
     for (const { event, data } of events) {
       if (event === "message") {
-        if (data.seq <= (this.#told.get(data.room) ?? 0)) {
+        if (data.seq <= (this.#lastEmittedSeq.get(data.room) ?? 0)) {
           continue;
         }
-        this.#told.set(data.room, data.seq);
+        this.#lastEmittedSeq.set(data.room, data.seq);
       }
-      for (const { tell } of this.#listeners.get(event) ?? []) {
-        guarded(() => {
-          tell(data);
+      for (const { callback } of this.#listeners.get(event) ?? []) {
+        runCallback(() => {
+          callback(data);
         });
       }
     }
   }
-  #fold(event) {
+  #applyEvent(event) {
     switch (event.event) {
       case "invitation":
         this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);
         this.#changes.add(this);
         if (event.data.invited) {
-          void this.#askForInvitations();
+          void this.#reloadInvitations();
         }
         break;
       case "user":
         if ("user" in event.data && event.data.id === this.#me.id) {
           this.#me = { ...this.#me, user: event.data.user };
         }
-        this.#people.take(event.data);
+        this.#people.apply(event.data);
         break;
       case "presence":
-        this.#people.takePresence(event.data);
+        this.#people.applyPresence(event.data);
         break;
       default:
-        this.#rooms.take(event);
+        this.#rooms.apply(event);
     }
   }
   /** Reloads the invitations, because the event does not say who sent the invitation. */
-  async #askForInvitations() {
-    this.#invitationsAsked += 1;
-    const asked = this.#invitationsAsked;
+  async #reloadInvitations() {
+    this.#invitationsRequestId += 1;
+    const requestId = this.#invitationsRequestId;
     try {
       const { invitations } = await this.quorate.get("/v1/me/invitations");
-      if (asked === this.#invitationsAsked) {
+      if (requestId === this.#invitationsRequestId) {
         this.#invitations = invitations;
         this.#changes.add(this);
       }
     } catch {
     }
   }
-  #end(status) {
+  #stop(status) {
     this.#running.abort();
     this.#feed = void 0;
-    this.#invitationsAsked += 1;
+    this.#invitationsRequestId += 1;
     this.#changes.batch(() => {
       this.#rooms.clear();
       this.#people.clear();
@@ -2737,12 +2742,12 @@ var CircuitBreaker = class {
   }
 };
 
-// ../sdk/typescript/src/bus/patience.ts
+// ../sdk/typescript/src/bus/retry.ts
 var POLL_MS = 1e4;
-function isPassing(error) {
+function isRetryable(error) {
   return error instanceof QuorateError && error.retryable;
 }
-async function patiently(call, signal, onError) {
+async function withRetries(call, signal, onError) {
   for (let failures = 0; ; failures += 1) {
     try {
       return await call();
@@ -2750,18 +2755,18 @@ async function patiently(call, signal, onError) {
       if (signal?.aborted) {
         return void 0;
       }
-      if (!isPassing(error)) {
+      if (!isRetryable(error)) {
         throw error;
       }
       onError?.(error);
     }
-    await rest(pauseAfter(failures, Math.random()), signal);
+    await sleepUnlessAborted(backoffMs(failures, Math.random()), signal);
   }
 }
-async function rest(ms, signal) {
+async function sleepUnlessAborted(ms, signal) {
   await sleep(Math.max(ms, 0), signal).catch(() => void 0);
 }
-async function* entries(read2, entriesOf) {
+async function* paginate(read2, entriesOf) {
   let cursor;
   do {
     const page = await read2({ cursor, limit: 500 });
@@ -2779,7 +2784,7 @@ async function* changes(quorate, options) {
   let { position = "now" } = options;
   for (; ; ) {
     const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
-    const page = await patiently(() => quorate.get("/v1/changes", { query, signal }), signal);
+    const page = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
     if (!page) {
       return;
     }
@@ -2795,47 +2800,47 @@ async function* changes(quorate, options) {
 
 // ../sdk/typescript/src/bus/heartbeat.ts
 var TTL_MS = 1e4;
-var BEAT_MS_MAX = 1e4;
+var HEARTBEAT_MS_MAX = 1e4;
 var PAUSE_MIN_MS2 = 10;
-function beatOptions(ttlMs) {
-  const deadlineMs = Math.min(Math.ceil(ttlMs / 2), BEAT_MS_MAX);
+function heartbeatOptions(ttlMs) {
+  const deadlineMs = Math.min(Math.ceil(ttlMs / 2), HEARTBEAT_MS_MAX);
   return { deadlineMs, attemptMaxMs: deadlineMs / 2, withoutKey: true };
 }
 var Heartbeat = class {
   #stopping = new AbortController();
   #ended;
   /** Aborted to cut short the pause before the next heartbeat. */
-  #hurry = new AbortController();
+  #pause = new AbortController();
   /** `sentAt` is the `performance.now()` time at which the last heartbeat was sent. */
   constructor(ttlMs, sentAt, beat, failed) {
     const { signal } = this.#stopping;
     const run = async () => {
       for (let nextAt = sentAt + ttlMs / 3; ; ) {
-        await rest(nextAt - performance.now(), this.#hurry.signal);
+        await sleepUnlessAborted(nextAt - performance.now(), this.#pause.signal);
         if (signal.aborted) {
           return;
         }
-        this.#hurry = new AbortController();
+        this.#pause = new AbortController();
         const began = performance.now();
         nextAt = began + ttlMs / 3;
         try {
-          await beat(beatOptions(ttlMs));
+          await beat(heartbeatOptions(ttlMs));
         } catch (error) {
           failed(error);
-          nextAt = isPassing(error) ? began + PAUSE_MIN_MS2 : nextAt;
+          nextAt = isRetryable(error) ? began + PAUSE_MIN_MS2 : nextAt;
         }
       }
     };
     this.#ended = run();
   }
   /** Sends the next heartbeat immediately. */
-  hurry() {
-    this.#hurry.abort();
+  sendNow() {
+    this.#pause.abort();
   }
   /** Stops, and resolves when no heartbeat is in flight. A heartbeat that arrived after a removal would undo it. */
   stop() {
     this.#stopping.abort();
-    this.hurry();
+    this.sendNow();
     return this.#ended;
   }
 };
@@ -2856,9 +2861,9 @@ var Guard = class {
   /** Aborts with `lock_lost` shortly before the grant could expire, when a renewal is refused, and on release. */
   signal;
   #grant;
-  #over = new AbortController();
+  #ended = new AbortController();
   #heartbeat;
-  #certainUntil = 0;
+  #validUntil = 0;
   #timer;
   #released;
   /** @internal */
@@ -2866,7 +2871,7 @@ var Guard = class {
     this.#grant = grant;
     this.token = grant.token;
     this.headers = ifLock(grant.name, grant.token);
-    this.signal = this.#over.signal;
+    this.signal = this.#ended.signal;
     this.#extend(grant.sentAt + grant.ttlMs);
     const renew = async (options) => {
       const sentAt = performance.now();
@@ -2875,7 +2880,7 @@ var Guard = class {
       }
     };
     this.#heartbeat = new Heartbeat(grant.ttlMs, grant.sentAt, renew, (error) => {
-      if (!isPassing(error)) {
+      if (!isRetryable(error)) {
         this.#end(
           hasCode(error, "lock_lost") ? error : lockLost(`"${grant.name}" cannot be renewed: ${String(error)}`)
         );
@@ -2884,7 +2889,7 @@ var Guard = class {
   }
   /** Whether the grant is still held. It reads the clock, so it is correct even if blocking code delayed the timers. */
   get isHeld() {
-    if (performance.now() >= this.#certainUntil) {
+    if (performance.now() >= this.#validUntil) {
       this.#expire();
     }
     return !this.signal.aborted;
@@ -2899,7 +2904,7 @@ var Guard = class {
   }
   /** @internal Renews immediately, to find out whether the grant has ended. */
   check() {
-    this.#heartbeat.hurry();
+    this.#heartbeat.sendNow();
   }
   async #release(options) {
     this.#end(lockLost(`"${this.#grant.name}" was released`));
@@ -2914,13 +2919,13 @@ var Guard = class {
   }
   #extend(until) {
     if (!this.signal.aborted) {
-      this.#certainUntil = until - this.#grant.ttlMs * MARGIN;
+      this.#validUntil = until - this.#grant.ttlMs * MARGIN;
       clearTimeout(this.#timer);
       this.#timer = setTimeout(
         () => {
           this.#expire();
         },
-        Math.max(this.#certainUntil - performance.now(), 0)
+        Math.max(this.#validUntil - performance.now(), 0)
       );
     }
   }
@@ -2930,15 +2935,15 @@ var Guard = class {
   #end(reason) {
     clearTimeout(this.#timer);
     void this.#heartbeat.stop();
-    this.#over.abort(reason);
+    this.#ended.abort(reason);
   }
 };
 
-// ../sdk/typescript/src/bus/states.ts
+// ../sdk/typescript/src/bus/state-stream.ts
 var SILENT_MS_MAX2 = 2e4;
-async function* states(quorate, path, event, signal = new AbortController().signal) {
+async function* streamStates(quorate, path, event, signal = new AbortController().signal) {
   for (let failures = 0; ; failures += 1) {
-    const stream = await patiently(() => quorate.openStream(path, signal), signal);
+    const stream = await withRetries(() => quorate.openStream(path, signal), signal);
     if (!stream) {
       return;
     }
@@ -2958,7 +2963,7 @@ async function* states(quorate, path, event, signal = new AbortController().sign
       return;
     }
     stream.lost();
-    await rest(pauseAfter(failures + 5, Math.random()), signal);
+    await sleepUnlessAborted(backoffMs(failures + 5, Math.random()), signal);
   }
 }
 async function read(stream) {
@@ -2975,12 +2980,12 @@ var CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 async function campaign(quorate, election, options) {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
   const path = { election, id };
-  const stand = (call) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
+  const putCandidate = (call) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
   const withdraw = (call) => quorate.delete(CANDIDATE, { ...call, path });
   signal?.throwIfAborted();
-  let hurry = new AbortController();
+  let pause = new AbortController();
   const wake = () => {
-    hurry.abort();
+    pause.abort();
   };
   const watching = new AbortController();
   let guard;
@@ -2997,11 +3002,11 @@ async function campaign(quorate, election, options) {
   signal?.addEventListener("abort", wake);
   try {
     for (; ; ) {
-      hurry = new AbortController();
+      pause = new AbortController();
       let sentAt = 0;
-      const state = await patiently(() => {
+      const state = await withRetries(() => {
         sentAt = performance.now();
-        return stand(beatOptions(ttlMs));
+        return putCandidate(heartbeatOptions(ttlMs));
       }, signal);
       signal?.throwIfAborted();
       watched ??= watch().catch(() => void 0);
@@ -3009,7 +3014,7 @@ async function campaign(quorate, election, options) {
         const { token } = state.leader;
         const headers = ifLock(election, token);
         const renew = async (call) => {
-          if ((await stand({ ...call, headers })).leader?.token !== token) {
+          if ((await putCandidate({ ...call, headers })).leader?.token !== token) {
             throw lockLost(`"${election}" has another leader`);
           }
           return ttlMs;
@@ -3021,13 +3026,13 @@ async function campaign(quorate, election, options) {
         });
         return guard;
       }
-      await rest(sentAt + ttlMs / 3 - performance.now(), hurry.signal);
+      await sleepUnlessAborted(sentAt + ttlMs / 3 - performance.now(), pause.signal);
       signal?.throwIfAborted();
     }
   } catch (error) {
     watching.abort();
     if (signal?.aborted) {
-      await withdraw(beatOptions(ttlMs)).catch(() => void 0);
+      await withdraw(heartbeatOptions(ttlMs)).catch(() => void 0);
     }
     throw error;
   } finally {
@@ -3035,7 +3040,7 @@ async function campaign(quorate, election, options) {
   }
 }
 function watchElection(quorate, election, signal) {
-  return states(quorate, pathOf("/v1/elections/{election}/stream", { election }), "election", signal);
+  return streamStates(quorate, pathOf("/v1/elections/{election}/stream", { election }), "election", signal);
 }
 
 // ../sdk/typescript/src/bus/deadline.ts
@@ -3076,7 +3081,7 @@ var Deadline = class _Deadline {
 var DELIVERIES_MAX = 1e3;
 var REASON_BYTES_MAX = 256;
 var DELAY_MS_MAX = 36e5;
-var VISIBILITY_USED = 0.9;
+var VISIBILITY_FRACTION = 0.9;
 var Consumer = class {
   #quorate;
   #path;
@@ -3088,7 +3093,7 @@ var Consumer = class {
   #held = 0;
   #whenSettled;
   /** The ids for the next `ack`. They are collected while the previous `ack` is in flight. */
-  #gathered = [];
+  #pendingAcks = [];
   #acknowledged = Promise.resolve();
   /** True once an `ack` has failed to reach any node during shutdown. No later `ack` is sent. */
   #hasGivenUp = false;
@@ -3104,7 +3109,7 @@ var Consumer = class {
       throw new RangeError(`max: ${max} is not a whole number from 1 to ${DELIVERIES_MAX}`);
     }
     const path = this.#path;
-    const group = await patiently(
+    const group = await withRetries(
       () => this.#quorate.get("/v1/consumers/{group}", { path, signal }),
       signal,
       this.#report
@@ -3117,41 +3122,44 @@ var Consumer = class {
         }
         const headers = { "idempotency-key": randomId() };
         const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
-        const answer = await patiently(
+        const response = await withRetries(
           () => this.#quorate.post("/v1/consumers/{group}/next", input),
           signal,
           this.#report
         );
-        if (answer?.lost) {
-          this.#tellLost(answer.lost);
+        if (response?.lost) {
+          this.#reportLost(response.lost);
         }
-        this.#begin(answer?.deliveries ?? [], new Deadline(group.visibility_ms * VISIBILITY_USED));
+        this.#dispatch(
+          response?.deliveries ?? [],
+          new Deadline(group.visibility_ms * VISIBILITY_FRACTION)
+        );
       }
     } finally {
       await Promise.all(this.#rooms.values());
     }
   }
-  #begin(deliveries, deadline) {
+  #dispatch(deliveries, deadline) {
     const byRoom = /* @__PURE__ */ new Map();
     for (const delivery of deliveries) {
       const room = delivery.event === "room_deleted" ? void 0 : delivery.room;
-      const ofRoom = byRoom.get(room) ?? [];
-      ofRoom.push(delivery);
-      byRoom.set(room, ofRoom);
+      const roomDeliveries = byRoom.get(room) ?? [];
+      roomDeliveries.push(delivery);
+      byRoom.set(room, roomDeliveries);
     }
     this.#held += deliveries.length;
-    for (const [room, ofRoom] of byRoom) {
-      const work = (this.#rooms.get(room) ?? Promise.resolve()).then(() => this.#work(ofRoom, deadline)).catch(this.#report).finally(() => {
+    for (const [room, roomDeliveries] of byRoom) {
+      const work = (this.#rooms.get(room) ?? Promise.resolve()).then(() => this.#handleInOrder(roomDeliveries, deadline)).catch(this.#report).finally(() => {
         if (this.#rooms.get(room) === work) {
           this.#rooms.delete(room);
         }
-        this.#held -= ofRoom.length;
+        this.#held -= roomDeliveries.length;
         this.#whenSettled?.();
       });
       this.#rooms.set(room, work);
     }
   }
-  async #work(deliveries, deadline) {
+  async #handleInOrder(deliveries, deadline) {
     for (const delivery of deliveries) {
       if (deadline.leftMs === 0) {
         break;
@@ -3161,7 +3169,7 @@ var Consumer = class {
       } catch (error) {
         this.#report(error, delivery);
         await this.#acknowledged;
-        await this.#giveBack(delivery, error);
+        await this.#nack(delivery, error);
         return;
       }
       this.#acknowledge(delivery.id);
@@ -3169,31 +3177,31 @@ var Consumer = class {
     await this.#acknowledged;
   }
   #acknowledge(id) {
-    if (this.#gathered.push(id) > 1) {
+    if (this.#pendingAcks.push(id) > 1) {
       return;
     }
     this.#acknowledged = this.#acknowledged.then(async () => {
-      const body = { ids: this.#gathered.splice(0) };
+      const body = { ids: this.#pendingAcks.splice(0) };
       const send = async () => {
         await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
         return true;
       };
       if (!this.#hasGivenUp) {
-        this.#hasGivenUp = !await patiently(send, this.#options.signal, this.#report);
+        this.#hasGivenUp = !await withRetries(send, this.#options.signal, this.#report);
       }
     }).catch(this.#report);
   }
   /** Sends a `nack`. The nodes also take back the later deliveries of the same room. */
-  async #giveBack(delivery, error) {
+  async #nack(delivery, error) {
     const delayMs = this.#options.delayMs?.(delivery, error) ?? Math.min(100 * 2 ** (delivery.attempt - 1), 6e4);
     const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
     const body = { ids: [delivery.id], delay_ms, reason: reasonOf(error) };
     await this.#quorate.post("/v1/consumers/{group}/nack", { path: this.#path, body, withoutKey: true });
   }
-  #tellLost(lost) {
+  #reportLost(lost) {
     const { onLost } = this.#options;
     if (onLost) {
-      guarded(() => {
+      runCallback(() => {
         onLost(lost);
       });
     } else {
@@ -3202,7 +3210,7 @@ var Consumer = class {
     }
   }
   #report = (error, delivery) => {
-    guarded(() => {
+    runCallback(() => {
       (this.#options.onError ?? logError)(error, delivery);
     });
   };
@@ -3246,7 +3254,7 @@ var Group = class {
   }
   /** Lists the dead letters: changes that failed too many times. */
   dead(options = {}) {
-    return entries(
+    return paginate(
       (query) => this.#quorate.get("/v1/consumers/{group}/dead", { ...options, path: this.#path, query }),
       ({ dead }) => dead
     );
@@ -3278,7 +3286,7 @@ var Hook = class {
     await this.#quorate.delete("/v1/hooks/{hook}", { ...options, path: this.#path });
   }
   deliveries(state, options = {}) {
-    return entries(
+    return paginate(
       (page) => this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page, state } }),
       ({ deliveries }) => deliveries
     );
@@ -3291,19 +3299,19 @@ var Hook = class {
 
 // ../sdk/typescript/src/bus/locks.ts
 var WAIT_MS_MAX = 36e5;
-var ASK_AGAIN_MS = 100;
+var RETRY_PAUSE_MS = 100;
 var RENEWALS_MAX = 3;
 async function acquire(quorate, lock, options) {
   const { owner = "javascript", ttlMs = TTL_MS, waitMs = 0, mode, data, signal } = options;
   const path = { lock };
   const endsAt = performance.now() + waitMs;
   const leftMs = () => Math.min(Math.max(Math.ceil(endsAt - performance.now()), 0), WAIT_MS_MAX);
-  const take = async () => {
+  const tryAcquire = async () => {
     let sentAt = performance.now();
     const body = { owner, ttl_ms: ttlMs, wait_ms: leftMs(), mode, data };
     const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path, body, signal });
-    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(asLost)).expires_in_ms;
-    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(asLost);
+    const renew = async (call) => (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(throwAsLockLost)).expires_in_ms;
+    const release = (call) => quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(throwAsLockLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
       for (let renewals = 0; performance.now() - sentAt > ttlMs / 2 && renewals < RENEWALS_MAX; renewals += 1) {
@@ -3311,28 +3319,28 @@ async function acquire(quorate, lock, options) {
         sentAt -= ttlMs - await renew({ signal, withoutKey: true });
       }
     } catch (error) {
-      await release(beatOptions(ttlMs)).catch(() => void 0);
+      await release(heartbeatOptions(ttlMs)).catch(() => void 0);
       throw error;
     }
     return new Guard({ name: lock, token, ttlMs, sentAt, renew, release });
   };
   for (; ; ) {
     try {
-      return await take();
+      return await tryAcquire();
     } catch (error) {
-      const isOverEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
-      if (!isOverEarly || leftMs() < ASK_AGAIN_MS) {
+      const endedEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
+      if (!endedEarly || leftMs() < RETRY_PAUSE_MS) {
         throw error;
       }
     }
-    await sleep(ASK_AGAIN_MS, signal);
+    await sleep(RETRY_PAUSE_MS, signal);
   }
 }
-function asLost(error) {
+function throwAsLockLost(error) {
   throw hasCode(error, "forbidden") ? lockLost(error.message) : error;
 }
 function watchLock(quorate, lock, signal) {
-  return states(quorate, pathOf("/v1/locks/{lock}/stream", { lock }), "lock", signal);
+  return streamStates(quorate, pathOf("/v1/locks/{lock}/stream", { lock }), "lock", signal);
 }
 
 // ../sdk/typescript/src/bus/txn.ts
@@ -3364,11 +3372,11 @@ var Records = class {
     }
   }
   async put(key, value, options = {}) {
-    const input = { ...guardedBy(options), path: this.#path(key), body: { value, ttl_ms: options.ttlMs } };
+    const input = { ...withPrecondition(options), path: this.#path(key), body: { value, ttl_ms: options.ttlMs } };
     return await this.#quorate.put(RECORD, input);
   }
   async delete(key, options = {}) {
-    await this.#quorate.delete(RECORD, { ...guardedBy(options), path: this.#path(key) });
+    await this.#quorate.delete(RECORD, { ...withPrecondition(options), path: this.#path(key) });
   }
   /**
    * Reads the record, applies `change` and writes the result. Retries on a conflict, so `change` may run many times.
@@ -3382,7 +3390,7 @@ var Records = class {
       try {
         return await this.put(key, value, { ...options, ...deadline.options, rev: before?.rev ?? null });
       } catch (error) {
-        const pauseMs = pauseAfter(conflicts, Math.random());
+        const pauseMs = backoffMs(conflicts, Math.random());
         if (!hasCode(error, "precondition_failed") || pauseMs >= deadline.leftMs) {
           throw error;
         }
@@ -3393,7 +3401,7 @@ var Records = class {
   /** Lists the records in key order. Each page of up to 500 records is read from one consistent state. */
   list({ prefix, ...options } = {}) {
     const path = { collection: this.#collection };
-    return entries(
+    return paginate(
       (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
       ({ records }) => records
     );
@@ -3415,7 +3423,7 @@ var Records = class {
     return { collection: this.#collection, key };
   }
 };
-function guardedBy({ rev, signal, deadlineMs, headers }) {
+function withPrecondition({ rev, signal, deadlineMs, headers }) {
   const condition = rev === null ? { "if-none-match": "*" } : { "if-match": `"${rev ?? ""}"` };
   return { signal, deadlineMs, headers: rev === void 0 ? headers : { ...headers, ...condition } };
 }
@@ -3431,7 +3439,7 @@ var Registration = class _Registration {
   #last = Promise.resolve();
   #isClosed = false;
   /** @internal */
-  static async begin(quorate, path, state, options) {
+  static async create(quorate, path, state, options) {
     const body = { ...state, ttl_ms: options.ttlMs ?? TTL_MS };
     const sentAt = performance.now();
     await quorate.put(INSTANCE, { path, body, withoutKey: true });
@@ -3442,7 +3450,7 @@ var Registration = class _Registration {
     this.#path = path;
     this.#body = body;
     const failed = (error) => {
-      guarded(() => {
+      runCallback(() => {
         onError(error);
       });
     };
@@ -3483,24 +3491,24 @@ async function* watchService(quorate, service, signal) {
     const query = { healthy: "true", position: position2, wait_ms: position2 === void 0 ? 0 : POLL_MS };
     return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
   };
-  const anew = (error) => {
+  const restartIfExpired = (error) => {
     if (!hasCode(error, "position_expired")) {
       throw error;
     }
     return read2();
   };
   let position;
-  let shown;
+  let lastYielded;
   for (; ; ) {
-    const answer = await patiently(() => read2(position).catch(anew), signal);
-    if (!answer) {
+    const response = await withRetries(() => read2(position).catch(restartIfExpired), signal);
+    if (!response) {
       return;
     }
-    position = answer.position;
-    const text = JSON.stringify(answer.instances);
-    if (text !== shown) {
-      shown = text;
-      yield answer.instances;
+    position = response.position;
+    const text = JSON.stringify(response.instances);
+    if (text !== lastYielded) {
+      lastYielded = text;
+      yield response.instances;
     }
   }
 }
@@ -3540,7 +3548,7 @@ var Bus = class {
   }
   /** Registers a service instance and sends its heartbeats until `close()`. */
   register(service, instance, state, options = {}) {
-    return Registration.begin(this.quorate, { service, instance }, state, options);
+    return Registration.create(this.quorate, { service, instance }, state, options);
   }
   /** Returns the healthy instances of a service. */
   async discover(service, options = {}) {

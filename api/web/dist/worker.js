@@ -1,6 +1,6 @@
 /* Built from api/web/src by "npm run build". */
 
-// src/address.ts
+// src/routing/url.ts
 function hrefOf(route) {
   switch (route.page) {
     case "home":
@@ -8,7 +8,7 @@ function hrefOf(route) {
     case "cluster":
       return "#/cluster";
     case "search":
-      return `#/search${queryOf(route.question ?? {})}`;
+      return `#/search${queryOf(route.query ?? {})}`;
     case "room": {
       const side = route.side === void 0 ? "" : `/${route.side}`;
       return `#/room/${encodeURIComponent(route.room)}${side}${queryOf({ at: String(route.at ?? "") })}`;
@@ -16,8 +16,8 @@ function hrefOf(route) {
   }
 }
 function queryOf(values) {
-  const query = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
-  return query === "" ? "" : `?${query}`;
+  const queryString = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
+  return queryString === "" ? "" : `?${queryString}`;
 }
 
 // src/push/worker.ts

@@ -1,16 +1,16 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { chat, explain, titleOf } from "./chat.js";
-import { ClusterView } from "./cluster.js";
-import { Overlay } from "./dialog.js";
-import { useStore } from "./live.js";
-import { Announcer, Notices } from "./notices.js";
-import { type Route, go, useRoute } from "./route.js";
-import { RoomView } from "./room-view.js";
+import { chat, errorText, titleOf } from "./chat.js";
+import { ClusterView } from "./cluster/view.js";
+import { Overlay } from "./ui/dialog.js";
+import { useStore } from "./ui/observable.js";
+import { Announcer, Notices } from "./ui/notices.js";
+import { type Route, navigate, useRoute } from "./routing/route.js";
+import { RoomView } from "./rooms/room-view.js";
 import { SearchView } from "./search/view.js";
-import { Sidebar, openHelp } from "./sidebar.js";
-import { SignIn } from "./sign-in.js";
-import { isComposing } from "./text-field.js";
+import { Sidebar, openHelp } from "./rooms/sidebar.js";
+import { SignIn } from "./account/sign-in.js";
+import { isComposing } from "./ui/text-field.js";
 import { language, t } from "./texts.js";
 
 export function App(): VNode {
@@ -18,13 +18,13 @@ export function App(): VNode {
   useStore(language);
   const [isResuming, setIsResuming] = useState(true);
   const [problem, setProblem] = useState("");
-  const isIn = chat.me !== undefined;
+  const isSignedIn = chat.me !== undefined;
 
   useEffect(() => {
     chat
       .resume()
       .catch((error: unknown) => {
-        setProblem(explain(error));
+        setProblem(errorText(error));
       })
       .finally(() => {
         setIsResuming(false);
@@ -32,16 +32,16 @@ export function App(): VNode {
   }, []);
 
   useEffect(() => {
-    if (isIn) {
+    if (isSignedIn) {
       // Prepare the notice that the sign-in form shows after this session ends.
       setProblem(t.signedOut);
     }
-  }, [isIn]);
+  }, [isSignedIn]);
 
   return (
     // The key makes everything render again when the language changes.
     <div key={language.value} class="page">
-      {isIn ? <Main /> : isResuming ? <p class="hint">{t.connecting}</p> : <SignIn notice={problem} />}
+      {isSignedIn ? <Main /> : isResuming ? <p class="hint">{t.connecting}</p> : <SignIn notice={problem} />}
       <Overlay />
       <Notices />
     </div>
@@ -63,12 +63,12 @@ function Main(): VNode {
   }, [count, name]);
 
   useEffect(() => {
-    const press = (event: KeyboardEvent) => {
+    const handleKeyDown = (event: KeyboardEvent) => {
       shortcut(event, route);
     };
-    addEventListener("keydown", press);
+    addEventListener("keydown", handleKeyDown);
     return () => {
-      removeEventListener("keydown", press);
+      removeEventListener("keydown", handleKeyDown);
     };
   });
 
@@ -77,7 +77,7 @@ function Main(): VNode {
     <div class={`app shows-${view}`}>
       <Sidebar route={route} />
       {route.page === "room" && <RoomView name={route.room} side={route.side} at={route.at} />}
-      {route.page === "search" && <SearchView question={route.question ?? {}} />}
+      {route.page === "search" && <SearchView query={route.query ?? {}} />}
       {route.page === "cluster" && <ClusterView />}
       {route.page === "home" && (
         <main class="empty">
@@ -96,7 +96,7 @@ function shortcut(event: KeyboardEvent, route: Route): void {
   if (event.defaultPrevented || isComposing(event) || document.querySelector("dialog[open]")) {
     return;
   }
-  const isWriting = target instanceof HTMLElement && target.matches("input, textarea, select");
+  const isTyping = target instanceof HTMLElement && target.matches("input, textarea, select");
   if ((ctrlKey || metaKey) && key.toLowerCase() === "k") {
     event.preventDefault();
     document.getElementById("find")?.focus();
@@ -105,20 +105,20 @@ function shortcut(event: KeyboardEvent, route: Route): void {
     if (route.page === "search") {
       document.getElementById("search")?.focus();
     } else {
-      go({ page: "search" });
+      navigate({ page: "search" });
     }
-  } else if (key === "?" && !isWriting) {
+  } else if (key === "?" && !isTyping) {
     event.preventDefault();
     openHelp();
   } else if (key === "Escape" && route.page === "room" && route.side !== undefined) {
-    go({ page: "room", room: route.room });
+    navigate({ page: "room", room: route.room });
   } else if (altKey && (key === "ArrowUp" || key === "ArrowDown")) {
     event.preventDefault();
     const names = chat.rooms.map(({ name }) => name);
-    const place = route.page === "room" ? names.indexOf(route.room) : -1;
-    const next = names[Math.max(place + (key === "ArrowDown" ? 1 : -1), 0)];
+    const index = route.page === "room" ? names.indexOf(route.room) : -1;
+    const next = names[Math.max(index + (key === "ArrowDown" ? 1 : -1), 0)];
     if (next !== undefined) {
-      go({ page: "room", room: next });
+      navigate({ page: "room", room: next });
     }
   }
 }

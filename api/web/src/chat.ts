@@ -1,5 +1,5 @@
 import { Chat, QuorateError, type Room } from "@quorate/client";
-import { onDevice } from "./storage.js";
+import { localStore } from "./storage.js";
 import { t } from "./texts.js";
 
 /**
@@ -7,28 +7,28 @@ import { t } from "./texts.js";
  * HTTP nodes. Their addresses are not meant for browsers: another program on the user's machine could listen there and
  * receive the token.
  */
-const named = document.querySelector<HTMLMetaElement>('meta[name="quorate-nodes"]')?.content ?? "";
-const otherNodes = named.split(" ").filter((url) => url.startsWith(`${location.protocol}//`));
-export const asksNodes = otherNodes.length > 0;
+const nodeUrls = document.querySelector<HTMLMetaElement>('meta[name="quorate-nodes"]')?.content ?? "";
+const otherNodes = nodeUrls.split(" ").filter((url) => url.startsWith(`${location.protocol}//`));
+export const canReachNodes = otherNodes.length > 0;
 
 /** Makes the client start with the node that served the page. Other nodes need a CORS preflight for each new path. */
 let isFirst = true;
 function random(): number {
-  const chance = isFirst ? 0 : Math.random();
+  const value = isFirst ? 0 : Math.random();
   isFirst = false;
-  return chance;
+  return value;
 }
 
 export const chat = new Chat({
   nodes: [location.origin, ...otherNodes],
-  storage: onDevice,
+  storage: localStore,
   // All loaded messages are rendered, so keep few. The others are loaded again on scrolling.
   messagesMax: 300,
   random,
 });
 
 /** Returns an error message, translated if there is a text for the error's code. */
-export function explain(error: unknown): string {
+export function errorText(error: unknown): string {
   if (error instanceof QuorateError) {
     return t.errors[error.code] ?? t.failed(error.detail);
   }
@@ -36,8 +36,8 @@ export function explain(error: unknown): string {
 }
 
 /** Returns a user's display name, or `fallback` if the profile is still loading or does not exist. */
-export function nameOf(who: number | string | undefined, fallback: string): string {
-  return (who === undefined ? undefined : chat.person(who)?.display_name) ?? fallback;
+export function nameOf(idOrName: number | string | undefined, fallback: string): string {
+  return (idOrName === undefined ? undefined : chat.person(idOrName)?.display_name) ?? fallback;
 }
 
 /** Returns the room's title. A direct room is named after the other user. */
@@ -46,7 +46,7 @@ export function titleOf(room: Room): string {
 }
 
 /** Whether the user may remove others' messages, invite, and change the room. */
-export function moderates(room: Room): boolean {
+export function canModerate(room: Room): boolean {
   return room.summary.role !== "member";
 }
 
@@ -54,14 +54,14 @@ export function moderates(room: Room): boolean {
 let watched: readonly string[] = [];
 const WATCHED_MAX = 500;
 /** Changes to the watched users are batched for this long, because each change reconnects the feed. */
-const GATHER_MS = 300;
-let gathering: ReturnType<typeof setTimeout> | undefined;
+const BATCH_MS = 300;
+let batchTimer: ReturnType<typeof setTimeout> | undefined;
 
 /** Adds these users to those whose presence the page shows. */
 export function watchPresence(users: readonly string[]): void {
   watched = [...new Set([...users, ...watched])].slice(0, WATCHED_MAX);
-  clearTimeout(gathering);
-  gathering = setTimeout(() => {
+  clearTimeout(batchTimer);
+  batchTimer = setTimeout(() => {
     chat.watchPresence(watched);
-  }, GATHER_MS);
+  }, BATCH_MS);
 }

@@ -8,6 +8,6 @@ function storage(kind: "localStorage" | "sessionStorage"): Storage | undefined {
 }
 
 /** Storage that survives closing the browser, for the session and the language. */
-export const onDevice = storage("localStorage");
+export const localStore = storage("localStorage");
 /** Storage that survives a reload of this tab, for drafts. */
-export const inTab = storage("sessionStorage");
+export const tabStore = storage("sessionStorage");

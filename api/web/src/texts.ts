@@ -1,10 +1,10 @@
 // The page's texts in each of its languages.
 
 import * as files from "./files/texts.js";
-import { Live } from "./live.js";
+import { Observable } from "./ui/observable.js";
 import * as push from "./push/texts.js";
 import * as search from "./search/texts.js";
-import { onDevice } from "./storage.js";
+import { localStore } from "./storage.js";
 
 const en = {
   /** The language's own name for itself. */
@@ -402,14 +402,14 @@ function languageOf(name: string | null): Language {
   return name?.startsWith("zh") ? "zh" : "en";
 }
 
-export const language = new Live<Language>(languageOf(onDevice?.getItem(KEY) ?? navigator.language));
+export const language = new Observable<Language>(languageOf(localStore?.getItem(KEY) ?? navigator.language));
 /** The texts in the current language. The whole page renders again when the language changes. */
 export let t: Texts = languages[language.value];
 document.documentElement.lang = language.value;
 
 export function setLanguage(name: string): void {
   const chosen = languageOf(name);
-  onDevice?.setItem(KEY, chosen);
+  localStore?.setItem(KEY, chosen);
   t = languages[chosen];
   document.documentElement.lang = chosen;
   language.value = chosen;

@@ -64,10 +64,10 @@ export async function openPage(browser, url, options = {}) {
   return page;
 }
 
-/** Polls until `ask` returns true. */
-export async function until(ask, what) {
+/** Polls until `condition` returns true. */
+export async function until(condition, what) {
   const end = Date.now() + WAIT_MS_MAX;
-  while (!(await ask())) {
+  while (!(await condition())) {
     if (Date.now() > end) {
       throw new Error(`not within ${WAIT_MS_MAX} ms: ${what}`);
     }
@@ -76,7 +76,7 @@ export async function until(ask, what) {
 }
 
 /** Checks accessibility with axe, for example labels for screen readers and contrast. */
-export async function checkAccess(page) {
+export async function checkAccessibility(page) {
   await page.evaluate(await readFile(new URL("../node_modules/axe-core/axe.min.js", import.meta.url), "utf8"));
   const { violations } = await page.evaluate(() => window.axe.run());
   assert.deepEqual(

@@ -2,44 +2,44 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 import { until } from "./browser.js";
-import { PHONE, checkLooks, hold, signIn, useStage } from "./stage.js";
+import { PHONE, checkAppearance, hold, signIn, useFixture } from "./fixture.js";
 
 const BYTES_MAX = 4 * 1024 * 1024;
 const UPLOADS = /\/v1\/files\?/;
 
-const stage = useStage({ nodes: 3, settings: ["--file-bytes-max", String(BYTES_MAX)] });
+const fixture = useFixture({ nodes: 3, settings: ["--file-bytes-max", String(BYTES_MAX)] });
 
-const writing = (page) => page.locator("main .composer textarea");
+const composer = (page) => page.locator("main .composer textarea");
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const fileOf = (name, content = name) => ({ name, mimeType: "application/octet-stream", buffer: Buffer.from(content) });
 const attach = (page, ...files) => page.locator("main input[type=file]").setInputFiles(files);
 const loaded = (picture) => until(() => picture.evaluate(({ naturalWidth }) => naturalWidth > 0), "it is loaded");
 
 /** Creates a user and a room of the same name, and opens that room in a page. */
-async function begin(t, user, options) {
-  const chat = await stage.person(t, user);
+async function openOwnRoom(t, user, options) {
+  const chat = await fixture.newUser(t, user);
   const room = await chat.join(user, { create: true });
   await room.load();
-  const page = await stage.open(t, chat, `#/room/${user}`, options);
-  await writing(page).waitFor();
+  const page = await fixture.open(t, chat, `#/room/${user}`, options);
+  await composer(page).waitFor();
   const send = async (name, bytes) => room.send({ files: [await chat.files.upload(new Blob([bytes]), { name })] });
   return { chat, room, page, send };
 }
 
-/** Returns a PNG, or a short video if `isFilm` is set. */
-async function paint(page, width, height, isFilm = false) {
+/** Returns a PNG, or a short video if `isVideo` is set. */
+async function paint(page, width, height, isVideo = false) {
   const bytes = await page.evaluate(
-    async ([width, height, isFilm]) => {
+    async ([width, height, isVideo]) => {
       const canvas = Object.assign(document.createElement("canvas"), { width, height });
-      const pen = canvas.getContext("2d");
+      const context = canvas.getContext("2d");
       const draw = () =>
         ["skyblue", "seagreen", "sienna"].forEach((colour, index) => {
-          pen.fillStyle = colour;
-          pen.fillRect(0, (index * height) / 3, width, height);
+          context.fillStyle = colour;
+          context.fillRect(0, (index * height) / 3, width, height);
         });
       draw();
       const parts = [];
-      if (isFilm) {
+      if (isVideo) {
         const recorder = new window.MediaRecorder(canvas.captureStream());
         recorder.ondataavailable = ({ data }) => parts.push(data);
         recorder.start(100);
@@ -52,7 +52,7 @@ async function paint(page, width, height, isFilm = false) {
       }
       return [...new Uint8Array(await new Blob(parts).arrayBuffer())];
     },
-    [width, height, isFilm],
+    [width, height, isVideo],
   );
   return Buffer.from(bytes);
 }
@@ -67,25 +67,25 @@ function silence(seconds) {
 }
 
 test("files by button, paste and drop: the message waits for them, also in another room", async (t) => {
-  const { page, room } = await begin(t, "ann");
+  const { page, room } = await openOwnRoom(t, "ann");
   const markup = "<img src=x onerror=alert(1)>.html";
   const release = await hold(page, UPLOADS);
   const choosing = page.waitForEvent("filechooser");
   const hill = fileOf("hill.png", await paint(page, 900, 600));
-  await writing(page).press("Tab");
+  await composer(page).press("Tab");
   await page.keyboard.press("Enter");
   await (await choosing).setFiles([hill, fileOf("mistake.txt")]);
-  const carry = (name) =>
+  const dataTransferWith = (name) =>
     page.evaluateHandle((name) => {
-      const carried = new window.DataTransfer();
-      carried.items.add(new window.File(["<script>alert(1)</script>"], name));
-      return carried;
+      const transfer = new window.DataTransfer();
+      transfer.items.add(new window.File(["<script>alert(1)</script>"], name));
+      return transfer;
     }, name);
-  await writing(page).evaluate(
+  await composer(page).evaluate(
     (field, clipboardData) => field.dispatchEvent(new window.ClipboardEvent("paste", { clipboardData, bubbles: true })),
-    await carry("pasted.html"),
+    await dataTransferWith("pasted.html"),
   );
-  const dataTransfer = await carry(markup);
+  const dataTransfer = await dataTransferWith(markup);
   await page.dispatchEvent("main .messages", "dragover", { dataTransfer });
   await page.getByText("Drop files").waitFor();
   await page.dispatchEvent("main .messages", "drop", { dataTransfer });
@@ -95,10 +95,10 @@ test("files by button, paste and drop: the message waits for them, also in anoth
   await page.keyboard.press("Enter");
   await page.getByText("is sent when the files are uploaded").waitFor();
   await page.keyboard.type("half a wor");
-  await checkLooks(page, "uploading");
+  await checkAppearance(page, "uploading");
 
   await page.evaluate(() => (window.location.hash = "#/"));
-  await writing(page).waitFor({ state: "detached" });
+  await composer(page).waitFor({ state: "detached" });
   release();
   await until(() => room.messages.length > 0, "it is sent");
   assert.deepEqual(
@@ -106,57 +106,57 @@ test("files by button, paste and drop: the message waits for them, also in anoth
     [["From the trip", "hill.png", "pasted.html", markup]],
   );
   await page.goBack();
-  assert.equal(await writing(page).inputValue(), "");
+  assert.equal(await composer(page).inputValue(), "");
   const [download] = await Promise.all([page.waitForEvent("download"), button(page, /^Download pasted.html/).click()]);
   assert.equal(download.suggestedFilename(), "pasted.html");
   assert.equal(await readFile(await download.path(), "utf8"), "<script>alert(1)</script>");
   await page.getByText(markup).waitFor();
   await loaded(page.locator(".picture img"));
-  await checkLooks(page, "files");
+  await checkAppearance(page, "files");
   await room.redact(1);
   await page.locator(".files").waitFor({ state: "detached" });
 });
 
-test("what cannot be attached says why, and nothing is left for the next user", async (t) => {
-  const { page, room } = await begin(t, "bob");
+test("a file that cannot be attached shows why, and no attachment is left for the next user", async (t) => {
+  const { page, room } = await openOwnRoom(t, "bob");
   await attach(page, fileOf("large.bin", Buffer.alloc(BYTES_MAX + 1)), fileOf("small.txt"));
   await page.getByText("larger than the server permits").waitFor();
-  await writing(page).press("Enter");
+  await composer(page).press("Enter");
   await page.getByText("Try the failed files again").waitFor();
-  await checkLooks(page, "refused");
+  await checkAppearance(page, "refused");
   await button(page, "Remove large.bin").click();
-  await writing(page).press("Enter");
+  await composer(page).press("Enter");
   await page.getByRole("navigation").getByText("You: small.txt").waitFor();
 
   await attach(page, ...Array.from({ length: 11 }, (_, index) => fileOf(`${index}.txt`)));
   await page.getByText("up to 10 files").waitFor();
   assert.equal(await page.locator(".attached li").count(), 10);
-  await (await stage.person(t, "next")).join(room.name);
+  await (await fixture.newUser(t, "next")).join(room.name);
   await page.getByRole("button", { name: "Settings" }).click();
   await button(page, "Sign out").click();
   await signIn(page, "next");
   await page.getByRole("link", { name: /small.txt/ }).click();
-  await writing(page).waitFor();
+  await composer(page).waitFor();
   assert.equal(await page.locator(".attached li").count(), 0);
 });
 
-test("a picture has its place before it is loaded, is smaller, and opens whole", async (t) => {
-  const { page, send } = await begin(t, "cleo");
+test("a picture reserves its space before loading, is scaled down, and opens at full size", async (t) => {
+  const { page, send } = await openOwnRoom(t, "cleo");
   const release = await hold(page, /\/link$/);
   await send("hill.png", await paint(page, 1200, 600));
   const picture = button(page, "hill.png");
-  const place = await picture.boundingBox();
-  assert.deepEqual([place.width, place.height], [320, 160]);
+  const box = await picture.boundingBox();
+  assert.deepEqual([box.width, box.height], [320, 160]);
   release();
   await loaded(picture.locator("img"));
-  assert.deepEqual(await picture.boundingBox(), place);
+  assert.deepEqual(await picture.boundingBox(), box);
   assert.ok((await picture.locator("img").evaluate(({ naturalWidth }) => naturalWidth)) < 1200);
 
   await picture.press("Enter");
   const whole = page.getByRole("dialog").getByRole("img");
   await loaded(whole);
   assert.equal(await whole.evaluate(({ naturalWidth }) => naturalWidth), 1200);
-  await checkLooks(page, "picture");
+  await checkAppearance(page, "picture");
   await page.keyboard.press("Escape");
 
   await send("broken.wav", silence(0).subarray(0, 20));
@@ -164,13 +164,13 @@ test("a picture has its place before it is loaded, is smaller, and opens whole",
   await button(page, /^Download broken.wav/).waitFor();
 });
 
-test("on a phone: a voice message is recorded and played, and so is a film", async (t) => {
-  const { page, send } = await begin(t, "dora", { ...PHONE, permissions: ["microphone"] });
+test("on a phone: a voice message is recorded and played, and a video is played", async (t) => {
+  const { page, send } = await openOwnRoom(t, "dora", { ...PHONE, permissions: ["microphone"] });
   await send("film.webm", await paint(page, 160, 120, true));
   await page.evaluate(() => {
     const { mediaDevices } = window.navigator;
-    const ask = mediaDevices.getUserMedia.bind(mediaDevices);
-    mediaDevices.getUserMedia = async (wanted) => (window.microphone = await ask(wanted));
+    const getUserMedia = mediaDevices.getUserMedia.bind(mediaDevices);
+    mediaDevices.getUserMedia = async (wanted) => (window.microphone = await getUserMedia(wanted));
   });
   for (const end of ["放弃录音", "结束录音"]) {
     await button(page, "录制语音消息").tap();
@@ -179,7 +179,7 @@ test("on a phone: a voice message is recorded and played, and so is a film", asy
     await until(() => page.evaluate(() => !window.microphone.active), "the microphone is off");
   }
   await page.locator(".attached audio[src]").waitFor();
-  await checkLooks(page, "phone-voice");
+  await checkAppearance(page, "phone-voice");
   await button(page, "发送").tap();
   for (const player of [page.locator(".is-sent audio[src]"), page.locator(".is-sent video[src]")]) {
     await player.evaluate((media) => media.play());
@@ -188,28 +188,28 @@ test("on a phone: a voice message is recorded and played, and so is a film", asy
 });
 
 test("an avatar is uploaded, seen by others at once, and removed", async (t) => {
-  const { page, room } = await begin(t, "eve");
+  const { page, room } = await openOwnRoom(t, "eve");
   await room.send("Hello");
-  const finn = await stage.person(t, "finn");
+  const finn = await fixture.newUser(t, "finn");
   await finn.join("eve");
-  const other = await stage.open(t, finn, "#/room/eve");
+  const other = await fixture.open(t, finn, "#/room/eve");
   await other.locator("article").waitFor();
   await page.getByRole("button", { name: "Settings" }).click();
   const chooser = page.locator("dialog input[type=file]");
   await chooser.setInputFiles(fileOf("no.png"));
   await page.getByText("Choose a JPEG").waitFor();
   await chooser.setInputFiles(fileOf("me.png", await paint(page, 400, 300)));
-  await loaded(other.locator("article > .face img"));
-  await checkLooks(page, "avatar");
+  await loaded(other.locator("article > .avatar img"));
+  await checkAppearance(page, "avatar");
   await button(page, "Remove the picture").click();
-  await other.locator("article > .face img").waitFor({ state: "detached" });
+  await other.locator("article > .avatar img").waitFor({ state: "detached" });
 });
 
 // Load the page from the node itself, to test that its Content-Security-Policy permits the other nodes.
-test("when the page's node dies, uploads, pictures and players go on with another", async (t) => {
-  const { page, send } = await begin(t, "gus", { origin: stage.cluster.urls[0] });
+test("when the page's node dies, uploads, pictures and players switch to another", async (t) => {
+  const { page, send } = await openOwnRoom(t, "gus", { origin: fixture.cluster.urls[0] });
   // Deliver only the beginning, as if the browser had buffered part of a long recording.
-  await page.route(`${stage.cluster.urls[0]}/v1/files/*?*`, async (route) => {
+  await page.route(`${fixture.cluster.urls[0]}/v1/files/*?*`, async (route) => {
     if (route.request().headers().range === "bytes=0-") {
       await route.fulfill({ response: await route.fetch({ headers: { range: "bytes=0-524287" } }) });
     } else {
@@ -221,8 +221,8 @@ test("when the page's node dies, uploads, pictures and players go on with anothe
   await player.evaluate((media) => media.play());
   const release = await hold(page, UPLOADS);
   await attach(page, fileOf("hill.png", await paint(page, 300, 200)));
-  await writing(page).press("Enter");
-  await stage.cluster.kill(1);
+  await composer(page).press("Enter");
+  await fixture.cluster.kill(1);
   release();
   await loaded(page.locator(".is-sent .picture img"));
   await player.evaluate((media) => (media.currentTime = 300));

@@ -1,32 +1,32 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { checkAccess, openPage, startBrowser, until } from "./browser.js";
+import { checkAccessibility, openPage, startBrowser, until } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
-import { startFront } from "./front.js";
+import { startPageProxy } from "./page-proxy.js";
 
 const PASSWORD = "correct horse";
 
 let cluster;
 let browser;
 /** One proxy for each node. */
-let fronts;
+let proxies;
 
 before(async () => {
-  fronts = await Promise.all([1, 2, 3].map(startFront));
-  cluster = await startCluster({ settings: fronts.flatMap(({ url }) => ["--cors-origin", url]) });
-  fronts.forEach((front, index) => front.at(cluster.urls[index], cluster.urls));
+  proxies = await Promise.all([1, 2, 3].map(startPageProxy));
+  cluster = await startCluster({ settings: proxies.flatMap(({ url }) => ["--cors-origin", url]) });
+  proxies.forEach((proxy, index) => proxy.at(cluster.urls[index], cluster.urls));
   browser = await startBrowser();
 });
 
 after(async () => {
   await browser?.close();
-  await Promise.all((fronts ?? []).map((front) => front.close()));
+  await Promise.all((proxies ?? []).map((proxy) => proxy.close()));
   await cluster?.stop();
 });
 
 /** Creates an account in a new page, opened through the proxy of node `id`. */
 async function signUp(t, user, id) {
-  const page = await openPage(browser, fronts[id - 1].url);
+  const page = await openPage(browser, proxies[id - 1].url);
   t.after(() => page.context().close());
   await page.getByRole("button", { name: "Create account" }).click();
   await page.getByLabel("User name").fill(user);
@@ -37,21 +37,21 @@ async function signUp(t, user, id) {
 }
 
 /** Creates a user who uses the client directly, without a page. */
-async function person(t, user) {
+async function newUser(t, user) {
   const chat = new Chat({ nodes: cluster.urls });
   t.after(() => chat.close());
   await chat.signUp({ user, password: PASSWORD });
   return chat;
 }
 
-const writing = (page) => page.locator("main .composer textarea");
+const composer = (page) => page.locator("main .composer textarea");
 const messages = (page) => page.locator("main .messages").getByRole("listitem");
 const textsOf = (page) => page.locator("main .messages .text").allTextContents();
 const numbers = (from, count) => Array.from({ length: count }, (_, index) => String(from + index));
 
 async function write(page, text) {
-  await writing(page).fill(text);
-  await writing(page).press("Enter");
+  await composer(page).fill(text);
+  await composer(page).press("Enter");
 }
 
 /** Records when each text first appears, using the wall clock that both pages share. */
@@ -75,10 +75,10 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
   await ann.getByRole("button", { name: "New room" }).click();
   await ann.getByLabel("Name", { exact: true }).fill("Tea House");
   await ann.getByRole("button", { name: "Create", exact: true }).click();
-  await writing(ann).waitFor();
+  await composer(ann).waitFor();
   await bob.getByRole("searchbox").fill("tea");
   await bob.getByRole("button", { name: "Join Tea House" }).click();
-  await writing(bob).waitFor();
+  await composer(bob).waitFor();
 
   // Each user sees the other's actions.
   await write(ann, "Is the Longjing in?");
@@ -87,7 +87,7 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
   await question.getByRole("button", { name: "👍" }).click();
   await ann.getByRole("button", { name: "👍, 1" }).waitFor();
   await ann.getByRole("img", { name: "Read by bob" }).waitFor();
-  await writing(bob).pressSequentially("It");
+  await composer(bob).pressSequentially("It");
   await ann.getByText("bob is typing").waitFor();
 
   for (const page of [ann, bob]) {
@@ -143,11 +143,11 @@ test("two people on two nodes chat while the leader is killed: nothing is lost, 
 });
 
 test("by keyboard alone: sign up, find a room, answer in a thread, react", async (t) => {
-  const cleo = await person(t, "cleo");
+  const cleo = await newUser(t, "cleo");
   const garden = await cleo.create({ room: "garden", kind: "public", title: "Rose garden" });
   await garden.send("Who waters the roses?");
 
-  const page = await openPage(browser, fronts[1].url);
+  const page = await openPage(browser, proxies[1].url);
   t.after(() => page.context().close());
   const { keyboard } = page;
   const focused = () =>
@@ -166,7 +166,7 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
   };
 
   await page.getByLabel("User name").waitFor();
-  await checkAccess(page);
+  await checkAccessibility(page);
   await goTo("Create account");
   await keyboard.press("Enter");
   await goTo("User name", "Shift+Tab");
@@ -193,7 +193,7 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
   await page.getByRole("complementary", { name: "Thread" }).getByText("I do.").waitFor();
   for (const colorScheme of ["light", "dark"]) {
     await page.emulateMedia({ colorScheme });
-    await checkAccess(page);
+    await checkAccessibility(page);
   }
   await keyboard.press("Escape");
   await page.getByRole("complementary", { name: "Thread" }).waitFor({ state: "detached" });
@@ -221,12 +221,12 @@ test("by keyboard alone: sign up, find a room, answer in a thread, react", async
   assert.deepEqual(page.problems, []);
 });
 
-test("on a phone, in Chinese and in the dark: one thing at a time, with a way back", async (t) => {
-  const gao = await person(t, "高山");
+test("on a phone, in Chinese and dark mode: one pane at a time, with a way back", async (t) => {
+  const gao = await newUser(t, "高山");
   const room = await gao.create({ room: "茶馆", kind: "public" });
   await room.send("今年的龙井到了。");
   const phone = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true };
-  const page = await openPage(browser, fronts[2].url, { ...phone, locale: "zh-CN", colorScheme: "dark" });
+  const page = await openPage(browser, proxies[2].url, { ...phone, locale: "zh-CN", colorScheme: "dark" });
   t.after(() => page.context().close());
   const isNarrow = async () => (await page.evaluate(() => document.documentElement.scrollWidth)) === 360;
 
@@ -239,7 +239,7 @@ test("on a phone, in Chinese and in the dark: one thing at a time, with a way ba
   const message = messages(page).filter({ hasText: "龙井" });
   await message.tap();
   assert.ok(await isNarrow());
-  await checkAccess(page);
+  await checkAccessibility(page);
   await message.getByRole("link", { name: "在话题中回复" }).tap();
   await page.getByRole("textbox", { name: "在话题中回复" }).fill("我来！");
   await page.getByRole("button", { name: "发送" }).tap();
@@ -252,8 +252,8 @@ test("on a phone, in Chinese and in the dark: one thing at a time, with a way ba
   assert.deepEqual(page.problems, []);
 });
 
-test("input methods keep their keys, a slow save leaves the focus alone, and unsent messages hold the page", async (t) => {
-  const hui = await person(t, "hui");
+test("input method keys are ignored, a slow save does not steal the focus, and unsent messages warn on close", async (t) => {
+  const hui = await newUser(t, "hui");
   await hui.create({ room: "study", kind: "public" });
   const page = await signUp(t, "ivy", 1);
   await page.getByRole("searchbox").fill("study");
@@ -261,14 +261,14 @@ test("input methods keep their keys, a slow save leaves the focus alone, and uns
   await write(page, "Frist");
   await page.locator("main .messages .is-sent").waitFor();
 
-  await writing(page).press("ArrowUp");
+  await composer(page).press("ArrowUp");
   const editor = page.getByRole("textbox", { name: "Edit the message" });
   await editor.dispatchEvent("keydown", { key: "Escape", isComposing: true });
   await editor.fill("First");
   let save;
-  const mayGoOn = new Promise((done) => (save = done));
+  const released = new Promise((done) => (save = done));
   await page.route("**/messages/1", async (route) => {
-    await mayGoOn;
+    await released;
     await route.continue();
   });
   await editor.press("Enter");
@@ -300,7 +300,7 @@ test("names and texts with markup stay text", async (t) => {
     "<script>window.wasRun=1</script> &lt;b&gt;",
     'https://example.org/"onmouseover="window.wasRun=1 javascript:window.wasRun=1',
   ];
-  const eve = await person(t, "<b>eve");
+  const eve = await newUser(t, "<b>eve");
   await eve.quorate.patch("/v1/users/{user}", { path: { user: "<b>eve" }, body: { display_name: markup } });
   const room = await eve.create({ room: "<i>attic", kind: "public", title: markup });
   for (const text of texts) {

@@ -2,15 +2,15 @@
 
 import { openPage, startBrowser, until } from "./browser.js";
 import { Chat, startCluster } from "./client.js";
-import { startFront } from "./front.js";
+import { startPageProxy } from "./page-proxy.js";
 
 const PASSWORD = "correct horse";
-const front = await startFront();
-const cluster = await startCluster({ settings: ["--cors-origin", front.url] });
+const proxy = await startPageProxy();
+const cluster = await startCluster({ settings: ["--cors-origin", proxy.url] });
 const browser = await startBrowser();
-front.at(cluster.urls[0], cluster.urls);
+proxy.at(cluster.urls[0], cluster.urls);
 
-async function person(user, display_name) {
+async function newUser(user, display_name) {
   const chat = new Chat({ nodes: cluster.urls });
   await chat.signUp({ user, password: PASSWORD, display_name });
   return chat;
@@ -25,7 +25,7 @@ async function say(chat, room, ...messages) {
 }
 
 async function signIn(user, options) {
-  const page = await openPage(browser, front.url, options);
+  const page = await openPage(browser, proxy.url, options);
   await page.locator("[name=user]").fill(user);
   await page.locator("[name=password]").fill(PASSWORD);
   await page.locator("[type=submit]").click();
@@ -39,9 +39,9 @@ async function shoot(page, name) {
 }
 
 try {
-  const ada = await person("ada", "Ada Lovelace");
-  const bo = await person("bo", "Bo Zhang");
-  const mei = await person("mei", "林小梅");
+  const ada = await newUser("ada", "Ada Lovelace");
+  const bo = await newUser("bo", "Bo Zhang");
+  const mei = await newUser("mei", "林小梅");
   await cluster.root.patch("/v1/users/{user}", { path: { user: "ada" }, body: { role: "admin" } });
 
   await ada.create({ room: "launch", kind: "public", title: "Launch" });
@@ -128,6 +128,6 @@ try {
   }
 } finally {
   await browser.close();
-  await front.close();
+  await proxy.close();
   await cluster.stop();
 }

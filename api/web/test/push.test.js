@@ -5,20 +5,20 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { startEndpoint } from "../../sdk/typescript/test/endpoint.js";
 import { until } from "./browser.js";
-import { PHONE, checkLooks, useStage } from "./stage.js";
+import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
-const stage = useStage({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
+const fixture = useFixture({ settings: ["--outgoing-allow", "127.0.0.1/32"] });
 
-const kept = (page) => page.evaluate(() => window.localStorage.getItem("subscribed"));
+const storedSubscription = (page) => page.evaluate(() => window.localStorage.getItem("subscribed"));
 
 async function openStreams() {
-  const metrics = await (await fetch(`${stage.cluster.urls[0]}/metrics`)).text();
+  const metrics = await (await fetch(`${fixture.cluster.urls[0]}/metrics`)).text();
   return [...metrics.matchAll(/^quorate_http_streams\b\S* (\d+)/gm)].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
 /** Opens the notification settings with a mocked `PushManager`. Without `subscription`, subscribing fails. */
 async function open(t, chat, subscription, options) {
-  const page = await stage.open(t, chat, "", { permissions: ["notifications"], ...options });
+  const page = await fixture.open(t, chat, "", { permissions: ["notifications"], ...options });
   await page.context().addInitScript((json) => {
     const one = { toJSON: () => json, unsubscribe: async () => window.localStorage.removeItem("subscribed") };
     Object.assign(window.PushManager?.prototype ?? {}, {
@@ -52,13 +52,13 @@ test(
   "a push is shown while the page is closed, leads to its message, and ends at sign-out",
   { timeout: 120_000 },
   async (t) => {
-    const [ann, bob] = [await stage.person(t, "ann"), await stage.person(t, "bob")];
+    const [ann, bob] = [await fixture.newUser(t, "ann"), await fixture.newUser(t, "bob")];
     const room = await bob.create({ room: "tea#1", kind: "public", title: "Tea" });
     await ann.join(room.name);
     ann.close();
     const endpoint = await startEndpoint(t);
     // Load the page from the node itself, to test that it serves and permits the worker.
-    const origin = stage.cluster.urls[0];
+    const origin = fixture.cluster.urls[0];
     const page = await open(t, ann, endpoint.subscription, { origin });
     const tools = await page.context().newCDPSession(page);
     let registrationId;
@@ -67,8 +67,8 @@ test(
     });
     await tools.send("ServiceWorker.enable");
     await subscribe(page, ann);
-    assert.equal(await kept(page), await ann.notifications.publicKey());
-    await checkLooks(page, "notifications");
+    assert.equal(await storedSubscription(page), await ann.notifications.publicKey());
+    await checkAppearance(page, "notifications");
 
     await page.goto(`${origin}/livez`);
     await until(async () => (await openStreams()) === 1, "only bob's feed is open");
@@ -100,20 +100,20 @@ test(
       // Ignore the error from `focus()`, which browsers allow only after a real click.
       globalThis.dispatchEvent(Object.assign(click, { waitUntil: (work) => work.catch(() => undefined) }));
     });
-    await page.locator(".is-sought").getByText("<b>tea</b>?").waitFor();
+    await page.locator(".is-target").getByText("<b>tea</b>?").waitFor();
 
     await page.getByRole("button", { name: "Settings" }).click();
     await page.getByRole("button", { name: "Sign out" }).click();
-    await until(async () => (await kept(page)) === null, "the browser has unsubscribed");
+    await until(async () => (await storedSubscription(page)) === null, "the browser has unsubscribed");
     await until(async () => (await ann.notifications.devices()).length === 0, "the node has forgotten the device");
   },
 );
 
 test("a frozen page closes its feed, so that nodes notify, and catches up afterwards", async (t) => {
-  const gus = await stage.person(t, "gus");
+  const gus = await fixture.newUser(t, "gus");
   await gus.join("ice", { create: true });
   gus.close();
-  const page = await stage.open(t, gus, "#/room/ice");
+  const page = await fixture.open(t, gus, "#/room/ice");
   await until(async () => (await openStreams()) === 1, "the feed is open");
   await page.dispatchEvent("html", "freeze");
   await until(async () => (await openStreams()) === 0, "the feed is closed");
@@ -123,16 +123,16 @@ test("a frozen page closes its feed, so that nodes notify, and catches up afterw
 });
 
 test("a session that is ended elsewhere ends the subscription", async (t) => {
-  const cleo = await stage.person(t, "cleo");
+  const cleo = await fixture.newUser(t, "cleo");
   const page = await open(t, cleo, (await startEndpoint(t)).subscription);
   await subscribe(page, cleo);
   const { sessions } = await cleo.quorate.get("/v1/sessions");
   await cleo.quorate.delete("/v1/sessions/{session}", { path: sessions.find(({ current }) => !current) });
-  await until(async () => (await kept(page)) === null, "the browser has unsubscribed");
+  await until(async () => (await storedSubscription(page)) === null, "the browser has unsubscribed");
 });
 
-test("on a phone: rules are saved and count for the open page, and a failure to subscribe is told", async (t) => {
-  const [dora, eve] = [await stage.person(t, "dora"), await stage.person(t, "eve")];
+test("on a phone: rules are saved and apply to the open page, and a failure to subscribe is shown", async (t) => {
+  const [dora, eve] = [await fixture.newUser(t, "dora"), await fixture.newUser(t, "eve")];
   await dora.join("garden", { create: true });
   const page = await open(t, dora, undefined, { ...PHONE, timezoneId: "Asia/Shanghai" });
   const save = async () => {
@@ -151,7 +151,7 @@ test("on a phone: rules are saved and count for the open page, and a failure to 
     level: "all",
     quiet_hours: { from: "23:30", to: "07:00", time_zone: "Asia/Shanghai" },
   });
-  await checkLooks(page, "phone-notifications");
+  await checkAppearance(page, "phone-notifications");
   await page.keyboard.press("Escape");
   await openSettings(page);
   assert.equal(await page.getByLabel("开始").inputValue(), "23:30");

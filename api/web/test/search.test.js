@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "./browser.js";
-import { PHONE, checkLooks, useStage } from "./stage.js";
+import { PHONE, checkAppearance, useFixture } from "./fixture.js";
 
-const stage = useStage();
+const fixture = useFixture();
 
 const shows = (page, count) =>
   page.getByText(count === 0 ? "Nothing found" : new RegExp(`^${count} message`)).waitFor();
@@ -16,12 +16,12 @@ const isInView = (item) => {
 
 /** Waits until the message with this text has the focus and is in view. */
 async function isAt(page, text) {
-  const sought = page.locator(".is-sought:focus").filter({ hasText: text });
-  await until(() => sought.evaluate(isInView), "it is in view");
+  const target = page.locator(".is-target:focus").filter({ hasText: text });
+  await until(() => target.evaluate(isInView), "it is in view");
 }
 
 test("by keyboard: search, jump to an old message and into a thread, and come back", async (t) => {
-  const ann = await stage.person(t, "ann");
+  const ann = await fixture.newUser(t, "ann");
   const room = await ann.create({ room: "tea?", kind: "public", title: "Tea House" });
   const fill = (where, count) => Promise.all(Array.from({ length: count }, (_, index) => where.send(`cup ${index}`)));
   await fill(room, 40);
@@ -31,7 +31,7 @@ test("by keyboard: search, jump to an old message and into a thread, and come ba
   await room.thread(120).send("Sencha too");
   await indexed(ann, "sencha");
 
-  const page = await stage.open(t, ann, "#/room/tea%3F");
+  const page = await fixture.open(t, ann, "#/room/tea%3F");
   await page.getByRole("main").getByText("cup 79").waitFor();
   await page.keyboard.press("Control+Shift+F");
   const field = page.locator("#search:focus");
@@ -42,7 +42,7 @@ test("by keyboard: search, jump to an old message and into a thread, and come ba
   await page.keyboard.press("ArrowDown");
   await page.keyboard.press("Enter");
   await isAt(page, "Longjing");
-  await checkLooks(page, "sought");
+  await checkAppearance(page, "sought");
   await isAt(page, "Longjing");
 
   await page.goBack();
@@ -69,12 +69,12 @@ test("by keyboard: search, jump to an old message and into a thread, and come ba
 });
 
 test("filters narrow a search, and an incomplete one says so", async (t) => {
-  const [bob, cleo] = [await stage.person(t, "bob"), await stage.person(t, "cleo")];
+  const [bob, cleo] = [await fixture.newUser(t, "bob"), await fixture.newUser(t, "cleo")];
   await (await bob.join("garden", { create: true })).send("Who waters the roses?");
   const { sent_at } = await (await cleo.join("garden")).send("The roses had rain.");
   await (await bob.join("shop", { create: true })).send("Order twelve roses");
   await indexed(bob, "twelve");
-  const page = await stage.open(t, bob, "#/room/garden", { timezoneId: "UTC" });
+  const page = await fixture.open(t, bob, "#/room/garden", { timezoneId: "UTC" });
   await page.getByRole("link", { name: "Search in this room" }).click();
   const main = page.getByRole("main");
   await main.getByRole("searchbox").fill("roses");
@@ -101,22 +101,22 @@ test("filters narrow a search, and an incomplete one says so", async (t) => {
   await page.route(/\/v1\/search/, unfinished, { times: 1 });
   await main.getByLabel("Order").selectOption("Newest first");
   await page.getByText("some messages may be missing").waitFor();
-  await checkLooks(page, "search");
+  await checkAppearance(page, "search");
   await main.getByRole("button", { name: "Try again" }).click();
   await shows(page, 1);
   assert.equal(await main.getByRole("alert").count(), 0);
 });
 
 test("on a phone, in Chinese", async (t) => {
-  const gao = await stage.person(t, "高山");
+  const gao = await fixture.newUser(t, "高山");
   await (await gao.join("茶馆", { create: true })).send("今年的龙井到了。");
   await indexed(gao, "龙井");
-  const page = await stage.open(t, gao, "", PHONE);
+  const page = await fixture.open(t, gao, "", PHONE);
   await page.getByRole("link", { name: "搜索消息" }).tap();
   await page.getByRole("searchbox", { name: "搜索消息" }).fill("龙井");
   await page.getByText("筛选").tap();
   assert.equal(await page.locator(".excerpt mark").textContent(), "龙井");
-  await checkLooks(page, "phone-search");
+  await checkAppearance(page, "phone-search");
   await page.locator(".excerpt").tap();
   await isAt(page, "龙井");
 });

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { after, before, test } from "node:test";
 import { Deadline, operation } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { startLine } from "./line.js";
+import { startProxy } from "./tcp-proxy.js";
 import { all, eventually, newBus, newName, newRoom, nextWhere, startConsumer } from "./service.js";
 
 const SLOW = { timeout: 30_000 };
@@ -26,29 +26,29 @@ after(() => cluster?.stop());
 const lockOf = (lock) => bus.quorate.get("/v1/locks/{lock}", { path: { lock } });
 
 /** Releases the guard after the test. */
-async function kept(t, taking) {
+async function releaseAfterTest(t, taking) {
   const guard = await taking;
   t.after(() => guard.release());
   return guard;
 }
 
 /** Waits until `ttl_ms` has passed on the nodes' clock. */
-async function outlast(t, ttl_ms) {
+async function waitOnClusterClock(t, ttl_ms) {
   const collection = "clocks";
   const key = newName();
   await bus.records(collection).put(key, 0, { ttlMs: ttl_ms });
   await eventually(t, async () => !(await bus.records(collection).get(key)));
 }
 
-test("a lock, a leader and an instance outlast their ttl", SLOW, async (t) => {
+test("a lock, a leader and an instance are renewed beyond their ttl", SLOW, async (t) => {
   const [name, election] = [newName(), newName()];
   const guards = [
-    await kept(t, bus.lock(name, { ttlMs: TTL_MS })),
-    await kept(t, bus.campaign(election, { ttlMs: TTL_MS })),
+    await releaseAfterTest(t, bus.lock(name, { ttlMs: TTL_MS })),
+    await releaseAfterTest(t, bus.campaign(election, { ttlMs: TTL_MS })),
   ];
   const registration = await bus.register(name, "one", { address: "127.0.0.1:1" }, { ttlMs: TTL_MS });
   t.after(() => registration.close());
-  await outlast(t, TTL_MS + 200);
+  await waitOnClusterClock(t, TTL_MS + 200);
   assert.equal((await bus.discover(name)).length, 1);
   await assert.rejects(bus.lock(name), { code: "lock_held" });
   for (const guard of guards) {
@@ -63,19 +63,19 @@ test("a lock, a leader and an instance outlast their ttl", SLOW, async (t) => {
 test("readers share a lock, a writer waits for all of them, and an abort leaves the queue", SLOW, async (t) => {
   const name = newName();
   const readers = [
-    await kept(t, bus.lock(name, { mode: "shared" })),
-    await kept(t, bus.lock(name, { mode: "shared" })),
+    await releaseAfterTest(t, bus.lock(name, { mode: "shared" })),
+    await releaseAfterTest(t, bus.lock(name, { mode: "shared" })),
   ];
   const states = bus.watchLock(name);
   t.after(() => states.return());
-  const impatient = new AbortController();
-  const leaving = bus.lock(name, { waitMs: Infinity, signal: impatient.signal });
+  const cancel = new AbortController();
+  const leaving = bus.lock(name, { waitMs: Infinity, signal: cancel.signal });
   await nextWhere(states, ({ waiters }) => waiters === 1);
-  impatient.abort();
+  cancel.abort();
   await assert.rejects(leaving, { name: "AbortError" });
   await nextWhere(states, ({ waiters }) => waiters === 0);
 
-  const writing = kept(t, bus.lock(name, { owner: "writer", waitMs: Infinity }));
+  const writing = releaseAfterTest(t, bus.lock(name, { owner: "writer", waitMs: Infinity }));
   await nextWhere(states, ({ waiters }) => waiters === 1);
   await readers[0].release();
   assert.equal((await lockOf(name)).waiters, 1);
@@ -84,51 +84,51 @@ test("readers share a lock, a writer waits for all of them, and an abort leaves 
 });
 
 test("a guard that reaches no node gives up before the next holder gets the lock", SLOW, async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
   const name = newName();
-  const first = await (await newBus(cluster, { nodes: [line.url] })).lock(name, { ttlMs: TTL_MS });
-  line.isCut = true;
-  line.cut();
+  const first = await (await newBus(cluster, { nodes: [proxy.url] })).lock(name, { ttlMs: TTL_MS });
+  proxy.isCut = true;
+  proxy.cut();
   // The second client waits for longer than its own ttl.
-  const second = await kept(t, bus.lock(name, { ttlMs: TTL_MS - 500, waitMs: Infinity }));
+  const second = await releaseAfterTest(t, bus.lock(name, { ttlMs: TTL_MS - 500, waitMs: Infinity }));
   assert.equal(first.signal.reason?.code, "lock_lost");
   assert.ok(second.isHeld);
-  line.isCut = false;
+  proxy.isCut = false;
   await first.release();
   assert.equal((await lockOf(name)).holders[0].token, second.token);
 });
 
-test("a guard goes on at another node when its own falls silent", SLOW, async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const far = await newBus(cluster, { nodes: [line.url, cluster.urls[1]] });
-  const guard = await kept(t, far.lock(newName(), { ttlMs: 2400 }));
-  line.isSilent = true;
-  await eventually(t, () => far.quorate.node !== line.url || !guard.isHeld);
+test("a guard renews on another node when its own stops responding", SLOW, async (t) => {
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const proxied = await newBus(cluster, { nodes: [proxy.url, cluster.urls[1]] });
+  const guard = await releaseAfterTest(t, proxied.lock(newName(), { ttlMs: 2400 }));
+  proxy.isSilent = true;
+  await eventually(t, () => proxied.quorate.node !== proxy.url || !guard.isHeld);
   assert.ok(guard.isHeld);
 });
 
-test("a guard hears why its lock was broken", SLOW, async (t) => {
+test("a guard reports why its lock was broken", SLOW, async (t) => {
   const lock = newName();
-  const { signal } = await kept(t, bus.lock(lock, { ttlMs: TTL_MS }));
+  const { signal } = await releaseAfterTest(t, bus.lock(lock, { ttlMs: TTL_MS }));
   const aborted = once(signal, "abort");
   await cluster.root.delete("/v1/locks/{lock}", { path: { lock }, query: { force: true, reason: "it hangs" } });
   await aborted;
   assert.match(signal.reason.detail, /it hangs/);
 });
 
-test("the next candidate leads at once, and one that gave up does not", SLOW, async (t) => {
+test("the next candidate leads at once, skipping one that has withdrawn", SLOW, async (t) => {
   const name = newName();
-  const first = await kept(t, bus.campaign(name, { id: "first", ttlMs: NEVER_MS }));
+  const first = await releaseAfterTest(t, bus.campaign(name, { id: "first", ttlMs: NEVER_MS }));
   const states = bus.watchElection(name);
   t.after(() => states.return());
-  const impatient = new AbortController();
-  const leaving = bus.campaign(name, { ttlMs: NEVER_MS, signal: impatient.signal });
+  const cancel = new AbortController();
+  const leaving = bus.campaign(name, { ttlMs: NEVER_MS, signal: cancel.signal });
   await nextWhere(states, ({ candidates }) => candidates.length === 2);
-  const waiting = kept(t, bus.campaign(name, { id: "third", ttlMs: NEVER_MS, data: { port: 3 } }));
+  const waiting = releaseAfterTest(t, bus.campaign(name, { id: "third", ttlMs: NEVER_MS, data: { port: 3 } }));
   await nextWhere(states, ({ candidates }) => candidates.length === 3);
-  impatient.abort();
+  cancel.abort();
   await assert.rejects(leaving, { name: "AbortError" });
   await first.release();
   const { token } = await waiting;
@@ -137,9 +137,9 @@ test("the next candidate leads at once, and one that gave up does not", SLOW, as
   assert.deepEqual(leader, { id: "third", token, data: { port: 3 } });
 });
 
-test("a leader that was withdrawn hears of it at once, and does not stand again", SLOW, async (t) => {
+test("a withdrawn leader notices at once, and does not rejoin the election", SLOW, async (t) => {
   const election = newName();
-  const { signal } = await kept(t, bus.campaign(election, { id: "one", ttlMs: NEVER_MS }));
+  const { signal } = await releaseAfterTest(t, bus.campaign(election, { id: "one", ttlMs: NEVER_MS }));
   const aborted = once(signal, "abort");
   await cluster.root.delete("/v1/elections/{election}/candidates/{id}", { path: { election, id: "one" } });
   await aborted;
@@ -164,7 +164,7 @@ test("discovery follows the healthy instances", SLOW, async (t) => {
   assert.deepEqual(await addresses(), []);
 });
 
-test("records are written on conditions, and concurrent updates all count", SLOW, async () => {
+test("records support conditional writes, and no concurrent update is lost", SLOW, async () => {
   const records = bus.records(newName());
   const key = "a/b c?";
   assert.equal(await records.get(key), undefined);
@@ -178,7 +178,7 @@ test("records are written on conditions, and concurrent updates all count", SLOW
   assert.deepEqual(await all(records.list()), []);
 });
 
-test("a transaction applies one branch, whole or not at all; a list has all pages", SLOW, async () => {
+test("a transaction applies one branch atomically, and a list returns all pages", SLOW, async () => {
   const stock = bus.records(newName());
   const { room } = await newRoom(bus);
   const say = (room) => operation("post", "/v1/rooms/{room}/messages", { path: { room }, body: { text: "Sold." } });
@@ -206,20 +206,20 @@ test("a transaction applies one branch, whole or not at all; a list has all page
 });
 
 // This test must be last, because it kills a node.
-test("consumers, guards, waiters and watchers go on when the leader is killed", SLOW, async (t) => {
+test("consumers, guards, waiters and watchers continue when the leader is killed", SLOW, async (t) => {
   const leader = await cluster.leader();
   const urls = [cluster.urls[leader - 1], ...cluster.urls];
-  const near = await newBus(cluster, { nodes: urls });
+  const leaderFirst = await newBus(cluster, { nodes: urls });
   const [name, election] = [newName(), newName()];
-  const holder = await kept(t, near.lock(name, { ttlMs: 6000 }));
-  const leading = await kept(t, near.campaign(election, { ttlMs: 6000 }));
-  const states = near.watchLock(name);
+  const holder = await releaseAfterTest(t, leaderFirst.lock(name, { ttlMs: 6000 }));
+  const leading = await releaseAfterTest(t, leaderFirst.campaign(election, { ttlMs: 6000 }));
+  const states = leaderFirst.watchLock(name);
   t.after(() => states.return());
-  const waiting = kept(t, near.lock(name, { owner: "next", waitMs: Infinity }));
-  const standing = kept(t, near.campaign(election, { ttlMs: NEVER_MS }));
+  const waiting = releaseAfterTest(t, leaderFirst.lock(name, { owner: "next", waitMs: Infinity }));
+  const campaigning = releaseAfterTest(t, leaderFirst.campaign(election, { ttlMs: NEVER_MS }));
   await nextWhere(states, ({ waiters }) => waiters === 1);
 
-  const group = near.group(name);
+  const group = leaderFirst.group(name);
   await group.set({ events: ["message"], visibility_ms: NEVER_MS });
   const rooms = [await newRoom(bus), await newRoom(bus), await newRoom(bus)];
   const texts = Array.from({ length: 40 }, (_, index) => String(index));
@@ -238,7 +238,7 @@ test("consumers, guards, waiters and watchers go on when the leader is killed", 
 
   for (const [guard, next] of [
     [holder, waiting],
-    [leading, standing],
+    [leading, campaigning],
   ]) {
     assert.ok(guard.isHeld);
     await guard.release();

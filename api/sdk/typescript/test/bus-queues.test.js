@@ -7,7 +7,7 @@ import { buffer } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { verifyWebhook } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { startLine } from "./line.js";
+import { startProxy } from "./tcp-proxy.js";
 import { all, eventually, newBus, newName, newRoom, startConsumer } from "./service.js";
 
 const SLOW = { timeout: 30_000 };
@@ -31,7 +31,7 @@ async function newGroup(settings = {}) {
   return { name, group };
 }
 
-test("changes come in order, go on from a position, and end with the signal", SLOW, async () => {
+test("changes arrive in order, resume from a position, and end when the signal aborts", SLOW, async () => {
   const { room, send } = await newRoom(bus);
   await send("one", "two");
   const stopping = new AbortController();
@@ -55,12 +55,12 @@ test("a call may wait for longer than an attempt and the deadline", SLOW, async 
   assert.deepEqual((await quorate.get("/v1/changes", { query: { room, wait_ms: 1100 } })).changes, []);
 });
 
-test("a slow room keeps its order and holds up no other, and a stop finishes what was taken", SLOW, async (t) => {
+test("a slow room keeps its order and blocks no other, and stopping finishes held changes", SLOW, async (t) => {
   const { group } = await newGroup();
   const [slow, fast] = [await newRoom(bus), await newRoom(bus)];
   const seen = [];
-  let goOn;
-  const gate = new Promise((resolve) => (goOn = resolve));
+  let release;
+  const gate = new Promise((resolve) => (release = resolve));
   const member = startConsumer(t, group, ({ data: { text } }) => (seen.push(text), text === "slow 1" && gate));
   await slow.send("slow 1", "slow 2");
   await eventually(t, () => seen.length > 0);
@@ -69,7 +69,7 @@ test("a slow room keeps its order and holds up no other, and a stop finishes wha
     await eventually(t, () => seen.includes(text));
   }
   const stopped = member.stop();
-  goOn();
+  release();
   await stopped;
   assert.deepEqual(seen, ["slow 1", "fast 1", "fast 2", "slow 2"]);
   const { acked, pending } = await group.get();
@@ -87,14 +87,14 @@ test("the deletion of a room does not overtake its changes", SLOW, async (t) => 
   assert.deepEqual(seen, ["gone", "gone", "room_deleted"]);
 });
 
-test("what throws is tried again before the rest of its room, then is a dead letter", SLOW, async (t) => {
+test("a failed change is retried before the rest of its room, then becomes a dead letter", SLOW, async (t) => {
   const { group } = await newGroup({ attempts_max: 2 });
   await (await newRoom(bus)).send("one", "bad", "three");
   const seen = [];
-  let isMended = false;
+  let isFixed = false;
   const handler = ({ data: { text }, attempt }) => {
-    seen.push(text === "bad" && !isMended ? `bad ${attempt}` : text);
-    if (text === "bad" && !isMended) {
+    seen.push(text === "bad" && !isFixed ? `bad ${attempt}` : text);
+    if (text === "bad" && !isFixed) {
       throw new Error(`no\ntea ${"茶".repeat(200)}`);
     }
   };
@@ -107,7 +107,7 @@ test("what throws is tried again before the rest of its room, then is a dead let
     dead.map(({ data, attempts, reason }) => [data.text, attempts, reason]),
     [["bad", 2, `no tea ${"茶".repeat(83)}`]],
   );
-  isMended = true;
+  isFixed = true;
   assert.deepEqual(await group.requeue(), { requeued: 1, left: 0 });
   await eventually(t, () => seen.includes("bad"));
 });
@@ -127,23 +127,23 @@ test("a member that is too late leaves the rest of the room to the next delivery
   assert.deepEqual(seen.slice(0, 3), ["one", "late", "one"]);
 });
 
-test("deliveries whose answer was lost come at once, even after the call's deadline", SLOW, async (t) => {
+test("deliveries from a lost response arrive at once, even after the call's deadline", SLOW, async (t) => {
   const { name, group } = await newGroup();
   const { send } = await newRoom(bus);
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const far = await newBus(cluster, { nodes: [line.url] });
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const proxied = await newBus(cluster, { nodes: [proxy.url] });
   // Make each call hit its deadline after the first failure, as it would during a long outage.
-  const post = far.quorate.post.bind(far.quorate);
-  far.quorate.post = (path, input) => post(path, line.losesAnswers ? { ...input, deadlineMs: 100 } : input);
-  const get = far.quorate.get.bind(far.quorate);
-  far.quorate.get = (...call) => get(...call).finally(() => (line.losesAnswers = true));
+  const post = proxied.quorate.post.bind(proxied.quorate);
+  proxied.quorate.post = (path, input) => post(path, proxy.dropsResponses ? { ...input, deadlineMs: 100 } : input);
+  const get = proxied.quorate.get.bind(proxied.quorate);
+  proxied.quorate.get = (...call) => get(...call).finally(() => (proxy.dropsResponses = true));
 
   await send("one");
   const seen = [];
-  const member = startConsumer(t, far.group(name), ({ data, attempt }) => seen.push([data.text, attempt]));
+  const member = startConsumer(t, proxied.group(name), ({ data, attempt }) => seen.push([data.text, attempt]));
   await eventually(t, async () => member.errors.length > 0 && (await group.get()).delivered === 1);
-  line.losesAnswers = false;
+  proxy.dropsResponses = false;
   await eventually(t, () => seen.length > 0);
   await member.stop();
   assert.deepEqual(seen, [["one", 1]]);
@@ -152,15 +152,15 @@ test("deliveries whose answer was lost come at once, even after the call's deadl
 test("an ack that reaches no node is repeated before the later ones", SLOW, async (t) => {
   const { name, group } = await newGroup();
   await (await newRoom(bus)).send("one", "two");
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const far = await newBus(cluster, { nodes: [line.url], deadlineMs: 500 });
-  const member = startConsumer(t, far.group(name), async ({ data }) => {
-    line.isCut = true;
-    line.cut();
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const proxied = await newBus(cluster, { nodes: [proxy.url], deadlineMs: 500 });
+  const member = startConsumer(t, proxied.group(name), async ({ data }) => {
+    proxy.isCut = true;
+    proxy.cut();
     if (data.text === "two") {
       await eventually(t, () => member.errors.length > 0);
-      line.isCut = false;
+      proxy.isCut = false;
     }
   });
   await eventually(t, async () => (await group.get()).acked > 0);
@@ -168,14 +168,14 @@ test("an ack that reaches no node is repeated before the later ones", SLOW, asyn
   assert.equal((await group.get()).acked, 2);
 });
 
-test("making an incoming hook is not repeated once it may have happened", SLOW, async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const { quorate } = await newBus(cluster, { nodes: [line.url, cluster.urls[0]] });
+test("creating an incoming hook is not retried once it may have been applied", SLOW, async (t) => {
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const { quorate } = await newBus(cluster, { nodes: [proxy.url, cluster.urls[0]] });
   const { room } = await newRoom({ quorate });
   const make = () => quorate.post("/v1/rooms/{room}/incoming", { path: { room }, body: { name: "builds" } });
   assert.match((await make()).url, /\/in\//);
-  line.losesAnswers = true;
+  proxy.dropsResponses = true;
   await assert.rejects(make(), { outcome: "unknown" });
 });
 
@@ -184,13 +184,13 @@ test("a refusal ends the loop", SLOW, async () => {
   await assert.rejects(bus.group("nobody's").consume(assert.fail, { max: 0 }), RangeError);
 });
 
-test("a group that fell behind hears what it has lost", SLOW, async (t) => {
-  const forgetful = await startCluster({
+test("a group that fell behind reports the changes it has lost", SLOW, async (t) => {
+  const shortJournal = await startCluster({
     nodes: 1,
     settings: ["--journal-age-max-s", "1", "--journal-changes-max", "1"],
   });
-  t.after(() => forgetful.stop());
-  const bus = await newBus(forgetful);
+  t.after(() => shortJournal.stop());
+  const bus = await newBus(shortJournal);
   const group = bus.group("late");
   const { position } = await group.set({ events: ["message"] });
   const { send } = await newRoom(bus);
@@ -211,7 +211,7 @@ test("a group that fell behind hears what it has lost", SLOW, async (t) => {
   assert.deepEqual(Object.keys(losses[0]), ["from", "to"]);
 });
 
-test("what a hook posts passes verifyWebhook, and can be sent again", SLOW, async (t) => {
+test("a hook's request passes verifyWebhook, and can be sent again", SLOW, async (t) => {
   const requests = [];
   const server = createServer(async (request, response) => {
     requests.push([request.headers, await buffer(request)]);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Chat, QuorateError } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { startLine } from "./line.js";
+import { startProxy } from "./tcp-proxy.js";
 import { until } from "./until.js";
 
 let cluster;
@@ -24,7 +24,7 @@ async function signUp(t, { first = 0, name = `person-${(people += 1)}`, ...optio
 }
 
 /** Joins these users to a public room, which the first one creates and owns. */
-async function meet(name, ...chats) {
+async function joinAll(name, ...chats) {
   const rooms = [];
   for (const chat of chats) {
     rooms.push(await chat.join(name, { create: true }));
@@ -52,11 +52,11 @@ test("a wrong password is refused, and the right one signs in", async (t) => {
 });
 
 test("a reload stays signed in until the session ends", async (t) => {
-  const kept = new Map();
+  const items = new Map();
   const storage = {
-    getItem: (key) => kept.get(key) ?? null,
-    setItem: (key, value) => void kept.set(key, value),
-    removeItem: (key) => void kept.delete(key),
+    getItem: (key) => items.get(key) ?? null,
+    setItem: (key, value) => void items.set(key, value),
+    removeItem: (key) => void items.delete(key),
   };
   const options = { nodes: cluster.urls, storage };
   const first = await signUp(t, options);
@@ -72,25 +72,25 @@ test("a reload stays signed in until the session ends", async (t) => {
   const { session, user } = reloaded.quorate.session;
   await cluster.root.delete("/v1/sessions/{session}", { path: { session }, query: { user } });
   await until(reloaded, () => reloaded.status === "signed-out");
-  assert.equal(kept.size, 0);
+  assert.equal(items.size, 0);
   assert.equal(await new Chat(options).resume(), false);
 
   // With two users in two tabs, signing one out keeps the other's stored session.
   const [ann, bob] = [await signUp(t, options), await signUp(t, options)];
   await ann.signOut();
-  assert.equal(JSON.parse(kept.get("quorate.session")).user, bob.me.user);
+  assert.equal(JSON.parse(items.get("quorate.session")).user, bob.me.user);
   await bob.signOut();
-  assert.equal(kept.size, 0);
+  assert.equal(items.size, 0);
 });
 
 test("two people chat while the leader is killed: nothing is lost or doubled, and the order stays", async (t) => {
   const leader = await cluster.leader();
   const [ann, bob] = [await signUp(t, { first: leader - 1 }), await signUp(t, { first: leader % 3 })];
   assert.notEqual(ann.quorate.node, bob.quorate.node);
-  const rooms = await meet("failover", ann, bob);
+  const rooms = await joinAll("failover", ann, bob);
   await Promise.all(rooms.map((room) => room.load()));
-  const heard = [];
-  bob.on("message", ({ seq }) => heard.push(seq));
+  const received = [];
+  bob.on("message", ({ seq }) => received.push(seq));
 
   const [fromAnn, fromBob] = [numbers(100, 40), numbers(200, 40)];
   const sent = Promise.all([
@@ -118,9 +118,9 @@ test("two people chat while the leader is killed: nothing is lost or doubled, an
   }
   assert.deepEqual(texts(rooms[0]), texts(rooms[1]));
   // The response to the last request may arrive before its event.
-  await until({ subscribe: (look) => bob.on("message", look) }, () => heard.length >= 80);
+  await until({ subscribe: (check) => bob.on("message", check) }, () => received.length >= 80);
   assert.deepEqual(
-    heard,
+    received,
     rooms[1].messages.map(({ seq }) => seq),
   );
   const { last_seq } = await cluster.root.get("/v1/rooms/{room}", { path: { room: "failover" } });
@@ -128,14 +128,14 @@ test("two people chat while the leader is killed: nothing is lost or doubled, an
 });
 
 test("a message is shown at once, fails without a node, and is stored once when it is sent again", async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const ann = await signUp(t, { nodes: [line.url], deadlineMs: 4000 });
-  const [room] = await meet("optimism", ann);
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const ann = await signUp(t, { nodes: [proxy.url], deadlineMs: 4000 });
+  const [room] = await joinAll("optimism", ann);
   await room.load();
 
   // The node stores the message, but its response is lost.
-  line.losesAnswers = true;
+  proxy.dropsResponses = true;
   const sending = [room.send("one"), room.send("two")];
   assert.deepEqual(
     room.messages.map(({ text, state }) => [text, state]),
@@ -151,7 +151,7 @@ test("a message is shown at once, fails without a node, and is stored once when 
   assert.deepEqual([messages.length, two.state], [1, "failed"], "the second must not overtake the first");
 
   // The failed messages are resent automatically.
-  line.losesAnswers = false;
+  proxy.dropsResponses = false;
   await until(room, () => room.messages.length === 2 && room.messages.every(({ state }) => state === "sent"));
   assert.deepEqual(
     room.messages.map(({ text, seq }) => [text, seq]),
@@ -166,8 +166,8 @@ test("a message is shown at once, fails without a node, and is stored once when 
   );
 });
 
-test("a refused message waits for the user, and those behind it go on", async (t) => {
-  const [room] = await meet("refusals", await signUp(t));
+test("a refused message waits for the user, and later messages are still sent", async (t) => {
+  const [room] = await joinAll("refusals", await signUp(t));
   await room.load();
   const [refused, next] = await Promise.all([room.send({ text: "?", reply_to: 99 }), room.send("fine")]);
   assert.deepEqual([refused.state, refused.error.code, next.state], ["failed", "invalid", "sent"]);
@@ -180,27 +180,27 @@ test("unread messages and mentions are counted on all devices", async (t) => {
   const phone = new Chat({ nodes: cluster.urls });
   t.after(() => phone.close());
   await phone.signIn({ user: bob.me.user, password: "correct horse" });
-  const [ours, his] = await meet("counts", ann, bob);
+  const [annRoom, bobRoom] = await joinAll("counts", ann, bob);
   const onPhone = await until(phone, () => phone.room("counts"));
   const counts = ({ unread, mentions, summary }) => [summary.last_seq, unread, mentions].join();
 
-  await ours.send("one");
-  await ours.send({ text: "two", mentions: [bob.me.user] });
-  await ours.send({ text: "apart", thread: 1 });
-  await until(his, () => counts(his) === "3,2,1");
+  await annRoom.send("one");
+  await annRoom.send({ text: "two", mentions: [bob.me.user] });
+  await annRoom.send({ text: "apart", thread: 1 });
+  await until(bobRoom, () => counts(bobRoom) === "3,2,1");
   await until(onPhone, () => counts(onPhone) === "3,2,1");
   assert.deepEqual(bob.unread, { rooms: 1, unread: 2, mentions: 1 });
-  await until(ours, () => counts(ours) === "3,0,0");
+  await until(annRoom, () => counts(annRoom) === "3,0,0");
 
-  his.markRead();
-  assert.equal(counts(his), "3,0,0");
+  bobRoom.markRead();
+  assert.equal(counts(bobRoom), "3,0,0");
   await until(onPhone, () => counts(onPhone) === "3,0,0");
-  await ours.send("three");
-  await until(his, () => counts(his) === "4,1,0");
-  await his.send("An answer says that he has read it.");
+  await annRoom.send("three");
+  await until(bobRoom, () => counts(bobRoom) === "4,1,0");
+  await bobRoom.send("An answer says that he has read it.");
   await until(onPhone, () => counts(onPhone) === "5,0,0");
-  await until(ours, () => counts(ours) === "5,1,0");
-  await until(his, () => counts(his) === "5,0,0");
+  await until(annRoom, () => counts(annRoom) === "5,1,0");
+  await until(bobRoom, () => counts(bobRoom) === "5,0,0");
   const { rooms } = await bob.quorate.get("/v1/overview");
   const counted = ({ read, unread, mentions, last_seq, last_message }) => [
     read,
@@ -209,21 +209,21 @@ test("unread messages and mentions are counted on all devices", async (t) => {
     last_seq,
     last_message,
   ];
-  assert.deepEqual(counted(his.summary), counted(rooms[0]), "the store counts the same");
+  assert.deepEqual(counted(bobRoom.summary), counted(rooms[0]), "the store counts the same");
 });
 
-test("others see who is typing, until the message is there", async (t) => {
+test("others see who is typing, until the message arrives", async (t) => {
   const [ann, bob] = [await signUp(t), await signUp(t, { first: 1 })];
-  const [ours, his] = await meet("typing", ann, bob);
+  const [annRoom, bobRoom] = await joinAll("typing", ann, bob);
   await until(ann, () => ann.status === "online");
-  his.setTyping();
-  await until(ours, () => ours.typing.join() === bob.me.user);
-  await his.send("done");
-  await until(ours, () => ours.typing.length === 0 && ours.unread === 1);
-  assert.deepEqual(his.typing, []);
+  bobRoom.setTyping();
+  await until(annRoom, () => annRoom.typing.join() === bob.me.user);
+  await bobRoom.send("done");
+  await until(annRoom, () => annRoom.typing.length === 0 && annRoom.unread === 1);
+  assert.deepEqual(bobRoom.typing, []);
 });
 
-test("presence is told of those whom the app watches", async (t) => {
+test("presence is reported for the watched users", async (t) => {
   const [bob, ann] = [await signUp(t, { first: 1 }), await signUp(t)];
   // Ann's feed is still being opened at this point.
   ann.watchPresence([bob.me.user]);
@@ -232,98 +232,98 @@ test("presence is told of those whom the app watches", async (t) => {
   await until(ann, () => ann.presence(bob.me.user)?.status === "lunch");
 });
 
-test("after a cut connection the feed goes on where it was", async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const [ann, bob] = [await signUp(t, { nodes: [line.url] }), await signUp(t, { first: 1 })];
-  const [ours, his] = await meet("cuts", ann, bob);
-  await ours.load();
+test("the feed resumes from its position after a lost connection", async (t) => {
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const [ann, bob] = [await signUp(t, { nodes: [proxy.url] }), await signUp(t, { first: 1 })];
+  const [annRoom, bobRoom] = await joinAll("cuts", ann, bob);
+  await annRoom.load();
   await until(ann, () => ann.status === "online");
-  const heard = [];
-  ann.on("message", ({ text }) => heard.push(text));
+  const received = [];
+  ann.on("message", ({ text }) => received.push(text));
 
-  await his.send("one");
-  await until(ours, () => ours.messages.length === 1);
-  line.isCut = true;
-  line.cut();
+  await bobRoom.send("one");
+  await until(annRoom, () => annRoom.messages.length === 1);
+  proxy.isCut = true;
+  proxy.cut();
   await until(ann, () => ann.status === "connecting");
-  await his.send("two");
+  await bobRoom.send("two");
   await bob.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path: { room: "cuts", seq: 1 }, body: { text: "uno" } });
-  await his.send("three");
-  line.isCut = false;
-  await until(ours, () => ours.messages.length === 3 && ours.messages[0].text === "uno");
-  assert.deepEqual(texts(ours), ["uno", "two", "three"]);
-  assert.deepEqual(heard, ["one", "two", "three"]);
-  assert.equal(ours.unread, 3);
+  await bobRoom.send("three");
+  proxy.isCut = false;
+  await until(annRoom, () => annRoom.messages.length === 3 && annRoom.messages[0].text === "uno");
+  assert.deepEqual(texts(annRoom), ["uno", "two", "three"]);
+  assert.deepEqual(received, ["one", "two", "three"]);
+  assert.equal(annRoom.unread, 3);
 });
 
-test("a client goes on with another node when its own is gone", async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  const ann = await signUp(t, { nodes: [line.url, cluster.urls[1]] });
+test("a client switches to another node when its own is gone", async (t) => {
+  const proxy = await startProxy(cluster.urls[0]);
+  const ann = await signUp(t, { nodes: [proxy.url, cluster.urls[1]] });
   await until(ann, () => ann.status === "online");
-  assert.equal(ann.quorate.node, line.url);
-  await line.close();
-  await meet("elsewhere", ann);
+  assert.equal(ann.quorate.node, proxy.url);
+  await proxy.close();
+  await joinAll("elsewhere", ann);
   assert.equal(ann.quorate.node, cluster.urls[1]);
   await until(ann, () => ann.status === "online");
 });
 
 test("edits, redactions, reactions and pins reach everybody", async (t) => {
   const [ann, bob] = [await signUp(t), await signUp(t, { first: 1 })];
-  const [ours, his] = await meet("changes", ann, bob);
-  await Promise.all([ours.load(), his.load(), his.loadPins()]);
-  await ours.send("teh");
-  await ours.send("secret");
-  await until(his, () => his.messages.length === 2);
-  await ours.edit(1, "the");
-  await ours.redact(2);
-  await ours.react(1, "👍");
-  await his.react(1, "👍");
-  await ours.pin(1);
+  const [annRoom, bobRoom] = await joinAll("changes", ann, bob);
+  await Promise.all([annRoom.load(), bobRoom.load(), bobRoom.loadPins()]);
+  await annRoom.send("teh");
+  await annRoom.send("secret");
+  await until(bobRoom, () => bobRoom.messages.length === 2);
+  await annRoom.edit(1, "the");
+  await annRoom.redact(2);
+  await annRoom.react(1, "👍");
+  await bobRoom.react(1, "👍");
+  await annRoom.pin(1);
   const [first, second] = await until(
-    his,
-    () => his.pins.length === 1 && his.messages[0].reactions[0]?.count === 2 && his.messages,
+    bobRoom,
+    () => bobRoom.pins.length === 1 && bobRoom.messages[0].reactions[0]?.count === 2 && bobRoom.messages,
   );
   assert.deepEqual([first.text, first.reactions], ["the", [{ key: "👍", count: 2, mine: true }]]);
   assert.ok(first.edited_at);
   assert.deepEqual([second.text, typeof second.redacted_at], [undefined, "string"]);
-  assert.equal(his.summary.last_message.text, undefined, "the list of rooms must not show it either");
-  await his.unreact(1, "👍");
-  await until(his, () => his.messages[0].reactions[0]?.count === 1);
-  assert.equal(his.messages[0].reactions[0].mine, false);
+  assert.equal(bobRoom.summary.last_message.text, undefined, "the list of rooms must not show it either");
+  await bobRoom.unreact(1, "👍");
+  await until(bobRoom, () => bobRoom.messages[0].reactions[0]?.count === 1);
+  assert.equal(bobRoom.messages[0].reactions[0].mine, false);
 
   // A freshly loaded page of history matches the state built from the feed.
-  const [loaded] = await meet("changes", await signUp(t));
+  const [loaded] = await joinAll("changes", await signUp(t));
   await loaded.load();
   const shown = ({ seq, text, reactions }) => ({ seq, text, reactions });
-  assert.deepEqual(loaded.messages.map(shown), his.messages.map(shown));
+  assert.deepEqual(loaded.messages.map(shown), bobRoom.messages.map(shown));
 });
 
-test("answers in a thread stand apart", async (t) => {
+test("thread replies are kept separate from the conversation", async (t) => {
   const [ann, bob] = [await signUp(t), await signUp(t, { first: 1 })];
-  const [ours, his] = await meet("threads", ann, bob);
-  await Promise.all([ours.load(), his.load()]);
-  await ours.send("question");
-  await until(his, () => his.messages.length === 1);
-  const thread = his.thread(1);
+  const [annRoom, bobRoom] = await joinAll("threads", ann, bob);
+  await Promise.all([annRoom.load(), bobRoom.load()]);
+  await annRoom.send("question");
+  await until(bobRoom, () => bobRoom.messages.length === 1);
+  const thread = bobRoom.thread(1);
   await thread.load();
   const answer = thread.send("answer");
   assert.deepEqual(texts(thread), ["answer"]);
   await answer;
-  await ours.thread(1).load();
-  await ours.thread(1).send("thanks");
+  await annRoom.thread(1).load();
+  await annRoom.thread(1).send("thanks");
   await until(thread, () => thread.unread === 1);
   assert.deepEqual(texts(thread), ["answer", "thanks"]);
-  assert.deepEqual(texts(his), ["question"]);
-  await until(his, () => his.messages[0].replies === 2);
+  assert.deepEqual(texts(bobRoom), ["question"]);
+  await until(bobRoom, () => bobRoom.messages[0].replies === 2);
   await thread.markRead();
   const { threads } = await bob.quorate.get("/v1/rooms/{room}/threads", { path: { room: "threads" } });
   assert.deepEqual([threads[0].replies, threads[0].unread], [2, 0]);
 });
 
-test("whoever answers in a long thread sees that at once, and then after all other answers", async (t) => {
+test("a reply to a long thread is shown at once, and ends up after all other replies", async (t) => {
   const ann = await signUp(t);
-  const [room] = await meet("answers", ann);
+  const [room] = await joinAll("answers", ann);
   await room.send("question");
   const answers = numbers(1, 250);
   const messages = answers.map((text) => ({ text, thread: 1 }));
@@ -338,34 +338,34 @@ test("whoever answers in a long thread sees that at once, and then after all oth
   assert.deepEqual(texts(thread), [...answers, "late"]);
 });
 
-test("a room keeps a window of its messages, and loads what is beyond", async (t) => {
+test("a room keeps a window of its messages, and loads older and newer ones", async (t) => {
   const [ann, bob] = [await signUp(t, { messagesMax: 60 }), await signUp(t)];
-  const [ours, his] = await meet("history", ann, bob);
+  const [annRoom, bobRoom] = await joinAll("history", ann, bob);
   const messages = numbers(1, 120).map((text) => ({ text }));
   await bob.quorate.post("/v1/rooms/{room}/messages/batch", { path: { room: "history" }, body: { messages } });
-  const ends = () => [ours.messages[0].seq, ours.messages.at(-1).seq, ours.hasOlder, ours.hasNewer];
-  await ours.load();
+  const ends = () => [annRoom.messages[0].seq, annRoom.messages.at(-1).seq, annRoom.hasOlder, annRoom.hasNewer];
+  await annRoom.load();
   assert.deepEqual(ends(), [71, 120, true, false]);
-  await ours.loadOlder();
+  await annRoom.loadOlder();
   assert.deepEqual(ends(), [21, 80, true, true]);
-  await his.send("121");
-  await ours.loadOlder();
+  await bobRoom.send("121");
+  await annRoom.loadOlder();
   assert.deepEqual(ends(), [1, 60, false, true]);
-  await ours.loadNewer();
+  await annRoom.loadNewer();
   assert.deepEqual(ends(), [51, 110, true, true]);
-  await ours.loadNewer();
+  await annRoom.loadNewer();
   assert.deepEqual(ends(), [62, 121, true, false]);
-  await his.send("122");
-  await until(ours, () => ours.messages.at(-1).seq === 122);
+  await bobRoom.send("122");
+  await until(annRoom, () => annRoom.messages.at(-1).seq === 122);
   assert.deepEqual(ends(), [63, 122, true, false]);
-  await ours.load({ around: 30 });
-  assert.ok(ours.messages.some(({ seq }) => seq === 30) && ours.hasOlder && ours.hasNewer);
+  await annRoom.load({ around: 30 });
+  assert.ok(annRoom.messages.some(({ seq }) => seq === 30) && annRoom.hasOlder && annRoom.hasNewer);
 });
 
-test("names may hold what a path does not", async (t) => {
+test("names may contain characters that need encoding in a path", async (t) => {
   const name = "茶室#1?a=b%2F&+😀";
   const ann = await signUp(t, { name: "李%41#?" });
-  const [room] = await meet(name, ann);
+  const [room] = await joinAll(name, ann);
   await room.send("<b>&amp;</b>\n\u2028");
   await room.load();
   assert.deepEqual(
@@ -373,12 +373,12 @@ test("names may hold what a path does not", async (t) => {
     [name, "李%41#?", "<b>&amp;</b>\n\u2028"],
   );
   const bob = await signUp(t);
-  const [his] = await meet(name, bob);
-  await his.leave();
+  const [bobRoom] = await joinAll(name, bob);
+  await bobRoom.leave();
   await until(bob, () => !bob.room(name));
 });
 
-test("invitations come and go, and direct rooms have the other's name", async (t) => {
+test("invitations appear and disappear, and a direct room is named after the other user", async (t) => {
   const [ann, bob] = [await signUp(t), await signUp(t, { first: 1 })];
   await until(bob, () => bob.status === "online");
   await ann.create({ room: "circle", kind: "group" });
@@ -391,17 +391,17 @@ test("invitations come and go, and direct rooms have the other's name", async (t
 
   const direct = await ann.direct(bob.me.user);
   await direct.send("psst");
-  const his = await until(bob, () => bob.rooms.find(({ summary }) => summary.kind === "direct"));
-  await until(his, () => his.title === ann.me.user && his.unread === 1);
-  assert.equal(bob.rooms[0], his, "the newest message comes first");
+  const bobRoom = await until(bob, () => bob.rooms.find(({ summary }) => summary.kind === "direct"));
+  await until(bobRoom, () => bobRoom.title === ann.me.user && bobRoom.unread === 1);
+  assert.equal(bob.rooms[0], bobRoom, "the newest message comes first");
   await bob.quorate.patch("/v1/users/{user}", { path: { user: bob.me.user }, body: { display_name: "Bob" } });
   await until(ann, () => ann.person(bob.me.id)?.display_name === "Bob");
 });
 
-test("closing and going on at once, as React does in development, leaves one user's state", async (t) => {
+test("closing and resuming at once, as React does in development, keeps the state consistent", async (t) => {
   const ann = await signUp(t);
   const bob = await signUp(t);
-  await meet("strict", ann);
+  await joinAll("strict", ann);
   const first = ann.resume();
   ann.close();
   assert.equal(ann.status, "closed");

@@ -82,7 +82,7 @@ async function start({ nodes = 3, settings = [], files = {} } = {}) {
         const end = Date.now() + READY_MS_MAX;
         const isReady = () =>
           Promise.race([fetch(`${urls[id - 1]}/readyz`), ended]).then(
-            (answer) => answer?.ok === true,
+            (response) => response?.ok === true,
             () => false,
           );
         while (child.exitCode !== null || !(await isReady())) {

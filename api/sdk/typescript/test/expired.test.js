@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { Chat } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
-import { startLine } from "./line.js";
+import { startProxy } from "./tcp-proxy.js";
 import { until } from "./until.js";
 
 let cluster;
@@ -14,26 +14,26 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-test("whoever was away for too long begins again with the overview", { timeout: 60_000 }, async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const ann = new Chat({ nodes: [line.url] });
+test("a client whose position has expired reloads the overview", { timeout: 60_000 }, async (t) => {
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const ann = new Chat({ nodes: [proxy.url] });
   const bob = new Chat({ nodes: cluster.urls });
   t.after(() => [ann, bob].forEach((chat) => chat.close()));
   await ann.signUp({ user: "ann", password: "correct horse" });
   await bob.signUp({ user: "bob", password: "correct horse" });
-  const ours = await ann.join("tea", { create: true });
-  const his = await bob.join("tea");
-  await his.send("one");
-  await ours.load();
-  await until(ours, () => ours.messages.length === 1);
-  ours.subscribe(() => undefined);
+  const annRoom = await ann.join("tea", { create: true });
+  const bobRoom = await bob.join("tea");
+  await bobRoom.send("one");
+  await annRoom.load();
+  await until(annRoom, () => annRoom.messages.length === 1);
+  annRoom.subscribe(() => undefined);
 
-  line.isCut = true;
-  line.cut();
+  proxy.isCut = true;
+  proxy.cut();
   await until(ann, () => ann.status === "connecting");
-  await his.edit(1, "uno");
-  await his.send("two");
+  await bobRoom.edit(1, "uno");
+  await bobRoom.send("two");
   // Write until the position expires. The node trims its journal a few times a second, but keeps the newest changes.
   const { position } = await bob.quorate.get("/v1/overview");
   const isKept = async () => {
@@ -45,12 +45,12 @@ test("whoever was away for too long begins again with the overview", { timeout: 
     );
   };
   while (await isKept());
-  line.isCut = false;
-  await until(ours, () => ours.messages.length === 2 && ours.messages[0].text === "uno");
+  proxy.isCut = false;
+  await until(annRoom, () => annRoom.messages.length === 2 && annRoom.messages[0].text === "uno");
   assert.deepEqual(
-    ours.messages.map(({ text }) => text),
+    annRoom.messages.map(({ text }) => text),
     ["uno", "two"],
   );
-  assert.equal(ours.unread, 2);
-  assert.equal(ann.room("tea"), ours);
+  assert.equal(annRoom.unread, 2);
+  assert.equal(ann.room("tea"), annRoom);
 });

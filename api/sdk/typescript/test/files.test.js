@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { after, before, test } from "node:test";
 import { startCluster } from "./cluster.js";
-import { startLine } from "./line.js";
-import { newPerson } from "./people.js";
+import { startProxy } from "./tcp-proxy.js";
+import { newUser } from "./users.js";
 import { until } from "./until.js";
 
 const BYTES_MAX = 4 * 1024 * 1024;
@@ -19,9 +19,9 @@ after(() => cluster?.stop());
 const isSame = async (blob, bytes) => Buffer.from(await blob.arrayBuffer()).equals(bytes);
 
 test("a file is uploaded, shown at once, read by the room, and gone with its message", async (t) => {
-  const [ann, bob] = [await newPerson(t, cluster.urls), await newPerson(t, cluster.urls.toReversed())];
-  const [hers, his] = [await ann.join("tea", { create: true }), await bob.join("tea")];
-  await his.load();
+  const [ann, bob] = [await newUser(t, cluster.urls), await newUser(t, cluster.urls.toReversed())];
+  const [annRoom, bobRoom] = [await ann.join("tea", { create: true }), await bob.join("tea")];
+  await bobRoom.load();
   const bytes = randomBytes(300_000);
   const steps = [];
   const file = await ann.files.upload(new File([bytes], "茶 & 100%?.bin"), {
@@ -32,28 +32,28 @@ test("a file is uploaded, shown at once, read by the room, and gone with its mes
   assert.deepEqual(steps.at(-1), [bytes.length, bytes.length]);
   await assert.rejects(bob.files.link(file.id), { code: "forbidden" });
 
-  const sending = hers.send({ files: [file] });
-  assert.deepEqual([hers.messages[0].state, hers.messages[0].files], ["pending", [file]]);
+  const sending = annRoom.send({ files: [file] });
+  assert.deepEqual([annRoom.messages[0].state, annRoom.messages[0].files], ["pending", [file]]);
   const sent = await sending;
   assert.deepEqual([sent.state, sent.files], ["sent", [file]]);
-  assert.deepEqual(await until(his, () => his.messages[0]?.files), [file]);
+  assert.deepEqual(await until(bobRoom, () => bobRoom.messages[0]?.files), [file]);
   let last;
   assert.ok(await isSame(await bob.files.download(file.id, { onProgress: (...step) => (last = step) }), bytes));
   assert.deepEqual(last, [bytes.length, bytes.length]);
-  assert.ok(await isSame(await fetch(await bob.files.link(file.id)), bytes), "the refusal was not kept");
+  assert.ok(await isSame(await fetch(await bob.files.link(file.id)), bytes), "the refusal was not cached");
 
-  await his.send({ text: "By its id", files: [file.id] });
-  await hers.redact(1);
-  await until(his, () => his.messages[0].redacted_at);
+  await bobRoom.send({ text: "By its id", files: [file.id] });
+  await annRoom.redact(1);
+  await until(bobRoom, () => bobRoom.messages[0].redacted_at);
   assert.deepEqual(
-    his.messages.map(({ files }) => files),
+    bobRoom.messages.map(({ files }) => files),
     [undefined, [file]],
   );
 });
 
-test("an upload goes on when its node is killed", async (t) => {
+test("an upload restarts on another node when its node is killed", async (t) => {
   const leader = await cluster.leader();
-  const ann = await newPerson(t, [cluster.urls[leader - 1], ...cluster.urls]);
+  const ann = await newUser(t, [cluster.urls[leader - 1], ...cluster.urls]);
   const bytes = randomBytes(3_000_000);
   let killed;
   let beginnings = 0;
@@ -73,7 +73,7 @@ test("an upload goes on when its node is killed", async (t) => {
 });
 
 test("an upload ends when it is aborted or too large", async (t) => {
-  const { files } = await newPerson(t, cluster.urls);
+  const { files } = await newUser(t, cluster.urls);
   const abort = new AbortController();
   const options = { signal: abort.signal, onProgress: (sent) => sent > 100_000 && abort.abort() };
   await assert.rejects(files.upload(new Blob([randomBytes(1_000_000)]), options), { name: "AbortError" });
@@ -81,10 +81,10 @@ test("an upload ends when it is aborted or too large", async (t) => {
   await assert.rejects(files.upload(new Blob([Buffer.alloc(5 * BYTES_MAX)])), { status: 413 });
 });
 
-test("a link is kept until it expires, moves to a living node, and is not for the next user", async (t) => {
-  const line = await startLine(cluster.urls[0]);
-  t.after(() => line.close());
-  const ann = await newPerson(t, [line.url, cluster.urls[1]]);
+test("a link is cached until it expires, moves to a working node, and is dropped for the next user", async (t) => {
+  const proxy = await startProxy(cluster.urls[0]);
+  t.after(() => proxy.close());
+  const ann = await newUser(t, [proxy.url, cluster.urls[1]]);
   const { id } = await ann.files.upload(new Blob(["Longjing"]));
   const { mock: asked } = t.mock.method(ann.quorate, "post");
   const [link, smaller] = await Promise.all([ann.files.link(id), ann.files.link(id, { width: 64, height: 32 })]);
@@ -99,8 +99,8 @@ test("a link is kept until it expires, moves to a living node, and is not for th
   await renewed;
   assert.equal(asked.callCount(), 2);
 
-  line.isCut = true;
-  line.cut();
+  proxy.isCut = true;
+  proxy.cut();
   assert.equal(await (await fetch(await ann.files.link(id, { fresh: true }))).text(), "Longjing");
 
   await ann.signUp({ user: "next", password: "correct horse" });

@@ -27,7 +27,7 @@ function jwtOf(user) {
   return `${content}.${createHmac("sha256", SECRET).update(content).digest("base64url")}`;
 }
 
-test("an app with its own sign-in prolongs the session, and begins another when it has ended", async (t) => {
+test("an app with its own sign-in extends the session, and starts another when it has ended", async (t) => {
   // The client would wait most of an hour before extending the session. Shorten that timer to a second.
   const { setTimeout } = globalThis;
   const isMost = (ms) => ms > LIFETIME_S * 500 && ms < LIFETIME_S * 900;
@@ -49,12 +49,12 @@ test("an app with its own sign-in prolongs the session, and begins another when 
   assert.equal((await room.send("still here")).state, "sent");
 });
 
-test("an app with its own sign-in says who the user is, and signing out lasts until it is asked again", async (t) => {
-  const kept = new Map();
+test("an app with its own sign-in decides who the user is, and a sign-out lasts until resume()", async (t) => {
+  const items = new Map();
   const storage = {
-    getItem: (key) => kept.get(key) ?? null,
-    setItem: (key, value) => void kept.set(key, value),
-    removeItem: (key) => void kept.delete(key),
+    getItem: (key) => items.get(key) ?? null,
+    setItem: (key, value) => void items.set(key, value),
+    removeItem: (key) => void items.delete(key),
   };
   let user = "ann";
   const options = { nodes: cluster.urls, storage, getJwt: async () => jwtOf(user) };

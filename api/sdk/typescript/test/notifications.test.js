@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { Quorate } from "../dist/index.js";
 import { startCluster } from "./cluster.js";
 import { startEndpoint } from "./endpoint.js";
-import { newPerson } from "./people.js";
+import { newUser } from "./users.js";
 
 let cluster;
 
@@ -13,8 +13,8 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-test("rules are kept", async (t) => {
-  const { notifications } = await newPerson(t, cluster.urls);
+test("notification rules are stored", async (t) => {
+  const { notifications } = await newUser(t, cluster.urls);
   assert.deepEqual(await notifications.rules(), { level: "mentions" });
   const rules = { level: "all", quiet_hours: { from: "22:00", to: "07:00", time_zone: "Europe/Berlin" } };
   await notifications.setRules(rules);
@@ -31,7 +31,7 @@ test("a web hook and a browser are notified, and can be removed", { timeout: 60_
   await notifications.setDevice("laptop", browser.subscription);
   await assert.rejects(notifications.setDevice("half", { endpoint: hook.url }), TypeError);
 
-  const ann = await newPerson(t, cluster.urls);
+  const ann = await newUser(t, cluster.urls);
   await (await ann.direct("away")).send("Tea?");
   for (const endpoint of [hook, browser]) {
     const { user, sender, text, reason } = await endpoint.next();

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { startCluster } from "./cluster.js";
-import { newPerson } from "./people.js";
+import { newUser } from "./users.js";
 
 let cluster;
 
@@ -11,8 +11,8 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-test("a search marks words, filters, and goes on by its cursor", { timeout: 60_000 }, async (t) => {
-  const [ann, bob] = [await newPerson(t, cluster.urls), await newPerson(t, cluster.urls)];
+test("a search marks matches, applies filters, and continues from its cursor", { timeout: 60_000 }, async (t) => {
+  const [ann, bob] = [await newUser(t, cluster.urls), await newUser(t, cluster.urls)];
   const texts = ["Green tea & 100% more", "Black TEA", "A tea rose"];
   await (await ann.join("tea#1", { create: true })).send(texts[0]);
   await (await bob.join("tea#1")).send(texts[1]);

@@ -41,13 +41,13 @@ export async function eventually(t, condition) {
 }
 
 /** Returns the next value of an async iterator that matches, without closing the iterator. */
-export async function nextWhere(values, fits) {
+export async function nextWhere(values, matches) {
   for (;;) {
     const { value, done } = await values.next();
     if (done) {
-      throw new Error(`the loop has ended before ${fits}`);
+      throw new Error(`the loop has ended before ${matches}`);
     }
-    if (fits(value)) {
+    if (matches(value)) {
       return value;
     }
   }

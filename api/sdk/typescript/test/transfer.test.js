@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Nodes } from "../dist/nodes.js";
-import { Transport } from "../dist/transport.js";
+import { Nodes } from "../dist/client/nodes.js";
+import { Transport } from "../dist/client/transport.js";
 
 /**
  * Runs a transfer in which `attempt(move, signal)` simulates the node. `move(s)` advances the clock by `s` seconds,
@@ -27,7 +27,7 @@ function transfer(t, attempt) {
   return transport.call(request, { deadlineMs: 30_000, attemptMs: 5000 });
 }
 
-test("a slow file outlasts the deadline, and goes to another node when one falls silent", async (t) => {
+test("a slow transfer may exceed the deadline, and moves to another node when it stalls", async (t) => {
   let attempts = 0;
   const { text } = await transfer(t, (move, signal) => {
     move(100);
@@ -40,7 +40,7 @@ test("a slow file outlasts the deadline, and goes to another node when one falls
   assert.equal(text, "attempt 2");
 });
 
-test("a file that always breaks off is given up", async (t) => {
+test("a transfer that always fails is eventually abandoned", async (t) => {
   let attempts = 0;
   const failing = transfer(t, (move) => {
     attempts += 1;

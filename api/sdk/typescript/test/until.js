@@ -7,15 +7,15 @@ export async function until(store, condition) {
   let timer;
   try {
     return await new Promise((resolve, reject) => {
-      const look = () => {
+      const check = () => {
         const found = condition();
         if (found) {
           resolve(found);
         }
       };
-      stop = store.subscribe(look);
+      stop = store.subscribe(check);
       timer = setTimeout(() => reject(new Error(`not within ${WAIT_MS_MAX} ms: ${condition}`)), WAIT_MS_MAX);
-      look();
+      check();
     });
   } finally {
     stop?.();

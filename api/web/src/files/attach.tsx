@@ -2,13 +2,13 @@
 
 import type { RefObject, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { Icon } from "../icons.js";
-import { useStore } from "../live.js";
-import { focusField } from "../text-field.js";
+import { Icon } from "../ui/icons.js";
+import { useStore } from "../ui/observable.js";
+import { focusField } from "../ui/text-field.js";
 import { t } from "../texts.js";
 import { type Attachment, Attachments } from "./attachments.js";
-import { explainUpload, fileName, kindOf, sizeOf } from "./describe.js";
-import { Player } from "./shown.js";
+import { uploadErrorText, fileName, kindOf, sizeOf } from "./format.js";
+import { Player } from "./message-files.js";
 import { Thumbnail } from "./thumbnail.js";
 
 interface Properties {
@@ -27,14 +27,14 @@ addEventListener("dragover", (event) => {
   }
 });
 
-export function useAttachments(place: string): Attachments {
-  const attachments = Attachments.of(place);
+export function useAttachments(draftId: string): Attachments {
+  const attachments = Attachments.of(draftId);
   useStore(attachments);
   useLayoutEffect(
     () => () => {
-      Attachments.leave(place);
+      Attachments.leave(draftId);
     },
-    [place],
+    [draftId],
   );
   return attachments;
 }
@@ -42,7 +42,7 @@ export function useAttachments(place: string): Attachments {
 /** The attach button. It also accepts files that are pasted into the field or dropped on the conversation. */
 export function Attach({ attachments, field }: Properties): VNode {
   const chooser = useRef<HTMLInputElement>(null);
-  const [isOver, setIsOver] = useState(false);
+  const [isDraggedOver, setIsDraggedOver] = useState(false);
   const add = (files: FileList | null | undefined) => {
     attachments.add(files ?? []);
     focusField(field.current);
@@ -55,7 +55,7 @@ export function Attach({ attachments, field }: Properties): VNode {
     const drag = (event: DragEvent) => {
       if (hasFiles(event)) {
         event.preventDefault();
-        setIsOver(event.type === "dragover" || area?.contains(event.relatedTarget as Node | null) === true);
+        setIsDraggedOver(event.type === "dragover" || area?.contains(event.relatedTarget as Node | null) === true);
         if (event.type === "drop") {
           add(event.dataTransfer?.files);
         }
@@ -101,13 +101,13 @@ export function Attach({ attachments, field }: Properties): VNode {
       >
         <Icon name="attach" />
       </button>
-      {isOver && <p class="drop-here">{t.dropHere}</p>}
+      {isDraggedOver && <p class="drop-here">{t.dropHere}</p>}
     </>
   );
 }
 
 export function Attached(properties: Properties): VNode | null {
-  const { value, isDue } = properties.attachments;
+  const { value, isSendPending } = properties.attachments;
   return value.length === 0 ? null : (
     <div class="attached">
       <ul aria-label={t.attached}>
@@ -116,14 +116,14 @@ export function Attached(properties: Properties): VNode | null {
         ))}
       </ul>
       <small role="status">
-        {isDue && (
+        {isSendPending && (
           <>
             {t.sentAfterUpload}{" "}
             <button
               class="link"
               type="button"
               onClick={() => {
-                properties.attachments.keepBack();
+                properties.attachments.cancelSend();
                 focusField(properties.field.current);
               }}
             >
@@ -149,7 +149,7 @@ function Item({ attachments, field, attachment }: Properties & { attachment: Att
         <p class="file-name">{name}</p>
         {state === "failed" ? (
           <small class="problem" role="alert">
-            {explainUpload(error)}{" "}
+            {uploadErrorText(error)}{" "}
             <button
               class="link"
               type="button"
@@ -179,7 +179,7 @@ function Item({ attachments, field, attachment }: Properties & { attachment: Att
       >
         <Icon name="close" />
       </button>
-      {file && kindOf(file) === "audio" && <Player file={file} isBare />}
+      {file && kindOf(file) === "audio" && <Player file={file} hidesDownload />}
     </li>
   );
 }

@@ -1,7 +1,7 @@
 import type { FileInfo } from "@quorate/client";
 import { chat } from "../chat.js";
-import { Live } from "../live.js";
-import { say } from "../notices.js";
+import { Observable } from "../ui/observable.js";
+import { showNotice } from "../ui/notices.js";
 import { t } from "../texts.js";
 
 /** The maximum number of files that nodes accept in one message. */
@@ -23,33 +23,33 @@ export interface Attachment {
 }
 
 /** The attachments by room or thread. An entry exists while it has files or its composer is shown. */
-const places = new Map<string, Attachments>();
+const byDraft = new Map<string, Attachments>();
 let uploads = 0;
 let keys = 0;
 
 /** The files attached to a draft. They keep uploading while the user is in another room. */
-export class Attachments extends Live<readonly Attachment[]> {
+export class Attachments extends Observable<readonly Attachment[]> {
   /** True if the user has pressed send and the message is waiting for its uploads. */
-  isDue = false;
+  isSendPending = false;
   /** Sends the message with its current text. */
   send: (() => void) | undefined;
 
   /** Set while a voice message is being recorded. */
   stopRecording: (() => void) | undefined;
 
-  static of(place: string): Attachments {
-    const attachments = places.get(place) ?? new Attachments([]);
-    places.set(place, attachments);
+  static of(draftId: string): Attachments {
+    const attachments = byDraft.get(draftId) ?? new Attachments([]);
+    byDraft.set(draftId, attachments);
     return attachments;
   }
 
   /** Drops the entry of a composer that has been closed, unless it has files. */
-  static leave(place: string): void {
-    const attachments = places.get(place);
+  static leave(draftId: string): void {
+    const attachments = byDraft.get(draftId);
     // Check later, because changing the language unmounts the composer and mounts it again immediately.
     queueMicrotask(() => {
       if (attachments?.value.length === 0 && !attachments.isWatched) {
-        places.delete(place);
+        byDraft.delete(draftId);
       }
     });
   }
@@ -59,10 +59,10 @@ export class Attachments extends Live<readonly Attachment[]> {
   }
 
   add(files: Iterable<File>): void {
-    this.keepBack();
+    this.cancelSend();
     for (const content of files) {
       if (this.isFull) {
-        say(t.tooManyFiles(FILES_MAX));
+        showNotice(t.tooManyFiles(FILES_MAX));
         break;
       }
       this.value = [...this.value, { key: keys++, content, abort: new AbortController(), state: "waiting", bytes: 0 }];
@@ -72,13 +72,13 @@ export class Attachments extends Live<readonly Attachment[]> {
 
   remove(attachment: Attachment): void {
     attachment.abort.abort();
-    this.isDue = false;
+    this.isSendPending = false;
     this.value = this.value.filter((one) => one !== attachment);
   }
 
   /** Cancels the pending send, so that the message is a draft again. */
-  keepBack(): void {
-    this.isDue = false;
+  cancelSend(): void {
+    this.isSendPending = false;
     this.value = [...this.value];
   }
 
@@ -95,22 +95,22 @@ export class Attachments extends Live<readonly Attachment[]> {
     if (this.stopRecording) {
       // Stop the recording but do not send yet, because the message would not include it.
       this.stopRecording();
-      this.keepBack();
+      this.cancelSend();
       return undefined;
     }
     const files = this.value.flatMap(({ file }) => file ?? []);
     const isReady = files.length === this.value.length;
     const hasFailed = this.value.some(({ state }) => state === "failed");
     if (hasFailed) {
-      say(t.uploadsFailed);
+      showNotice(t.uploadsFailed);
     }
-    this.isDue = !isReady && !hasFailed;
+    this.isSendPending = !isReady && !hasFailed;
     this.value = isReady ? [] : this.value;
     return isReady ? files : undefined;
   }
 
   static #uploadNext(): void {
-    for (const attachments of places.values()) {
+    for (const attachments of byDraft.values()) {
       for (const attachment of attachments.value) {
         if (attachment.state === "waiting" && uploads < UPLOADS_MAX) {
           void attachments.#upload(attachment);
@@ -135,7 +135,7 @@ export class Attachments extends Live<readonly Attachment[]> {
     }
     uploads -= 1;
     Attachments.#uploadNext();
-    if (this.isDue) {
+    if (this.isSendPending) {
       this.send?.();
     }
   }
@@ -147,17 +147,17 @@ export class Attachments extends Live<readonly Attachment[]> {
 }
 
 export function hasAttachments(): boolean {
-  return [...places.values()].some(({ value }) => value.length > 0);
+  return [...byDraft.values()].some(({ value }) => value.length > 0);
 }
 
 // Drop all attachments on sign-out, so that nothing is uploaded or sent as the next user.
 chat.subscribe(() => {
   if (!chat.me) {
-    for (const attachments of places.values()) {
+    for (const attachments of byDraft.values()) {
       for (const attachment of attachments.value) {
         attachments.remove(attachment);
       }
     }
-    places.clear();
+    byDraft.clear();
   }
 });

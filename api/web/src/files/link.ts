@@ -28,7 +28,7 @@ export function useLink(id: string, element: RefObject<Element | null>, size: Pi
   const renewals = useRef<readonly number[]>([]);
   const pause = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
 
-  const ask = (fresh: boolean) => {
+  const request = (fresh: boolean) => {
     chat.files.link(id, { ...size, fresh }).then(setUrl, () => {
       setHasFailed(true);
     });
@@ -41,32 +41,32 @@ export function useLink(id: string, element: RefObject<Element | null>, size: Pi
     if (renewals.current.length > RENEWALS_MAX) {
       setHasFailed(true);
     } else {
-      pause.current = setTimeout(ask, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
+      pause.current = setTimeout(request, (renewals.current.length - 1) * RENEWAL_PAUSE_MS, true);
     }
   };
   const retry = () => {
     renewals.current = [];
     setHasFailed(false);
     setUrl(undefined);
-    ask(true);
+    request(true);
   };
 
   useEffect(() => {
-    const watcher = new IntersectionObserver(
+    const observer = new IntersectionObserver(
       (entries) => {
         if (entries.some(({ isIntersecting }) => isIntersecting)) {
-          watcher.disconnect();
-          ask(false);
+          observer.disconnect();
+          request(false);
         }
       },
-      { root: element.current?.closest(".scrolls"), rootMargin: "600px" },
+      { root: element.current?.closest(".scroll-area"), rootMargin: "600px" },
     );
     if (element.current) {
-      watcher.observe(element.current);
+      observer.observe(element.current);
     }
     return () => {
       clearTimeout(pause.current);
-      watcher.disconnect();
+      observer.disconnect();
     };
   }, []);
 

@@ -1,8 +1,8 @@
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { chat } from "../chat.js";
-import { Icon } from "../icons.js";
-import { say } from "../notices.js";
+import { Icon } from "../ui/icons.js";
+import { showNotice } from "../ui/notices.js";
 import { t } from "../texts.js";
 import { Attachments } from "./attachments.js";
 
@@ -14,73 +14,73 @@ const BITS_PER_S = 32_000;
 const canRecord = "mediaDevices" in navigator && "MediaRecorder" in window;
 
 /** Records a voice message and attaches it, so that the user can listen before sending. */
-export function Voice({ place }: { place: string }): VNode | null {
+export function Voice({ draftId }: { draftId: string }): VNode | null {
   const button = useRef<HTMLButtonElement>(null);
-  const [isWanted, setIsWanted] = useState(false);
-  const [began, setBegan] = useState<number | undefined>(undefined);
+  const [isRecording, setIsRecording] = useState(false);
+  const [startedAt, setStartedAt] = useState<number | undefined>(undefined);
   const [seconds, setSeconds] = useState(0);
-  const isKept = useRef(true);
+  const shouldKeep = useRef(true);
 
   // Leaving the room ends the recording too, and keeps it as a draft.
   useLayoutEffect(() => {
-    if (!isWanted) {
+    if (!isRecording) {
       return;
     }
     const stop = new AbortController();
     const user = chat.me?.id;
-    isKept.current = true;
-    const attachments = Attachments.of(place);
-    attachments.keepBack();
+    shouldKeep.current = true;
+    const attachments = Attachments.of(draftId);
+    attachments.cancelSend();
     attachments.stopRecording = () => {
-      setIsWanted(false);
+      setIsRecording(false);
     };
-    void record(stop.signal, setBegan)
+    void record(stop.signal, setStartedAt)
       .then(
         (file) => {
-          if (file && isKept.current && chat.me?.id === user) {
-            Attachments.of(place).add([file]);
+          if (file && shouldKeep.current && chat.me?.id === user) {
+            Attachments.of(draftId).add([file]);
           }
         },
         () => {
-          say(t.noMicrophone);
+          showNotice(t.noMicrophone);
         },
       )
       .then(() => {
         if (!stop.signal.aborted) {
-          setIsWanted(false);
+          setIsRecording(false);
         }
       });
     return () => {
       stop.abort();
       attachments.stopRecording = undefined;
-      setBegan(undefined);
+      setStartedAt(undefined);
     };
-  }, [isWanted]);
+  }, [isRecording]);
 
   useEffect(() => {
     setSeconds(0);
-    if (began === undefined) {
+    if (startedAt === undefined) {
       return;
     }
     const timer = setInterval(() => {
-      const passed = Math.round((performance.now() - began) / 1000);
+      const passed = Math.round((performance.now() - startedAt) / 1000);
       setSeconds(passed);
       if (passed >= RECORDING_MAX_S) {
-        setIsWanted(false);
+        setIsRecording(false);
       }
     }, 1000);
     return () => {
       clearInterval(timer);
     };
-  }, [began]);
+  }, [startedAt]);
 
   if (!canRecord) {
     return null;
   }
-  const label = isWanted ? t.stopRecording : t.record;
+  const label = isRecording ? t.stopRecording : t.record;
   return (
     <>
-      {began !== undefined && (
+      {startedAt !== undefined && (
         <>
           <span class="recording" role="timer" aria-label={t.recording}>
             {Math.floor(seconds / 60)}:{String(seconds % 60).padStart(2, "0")}
@@ -91,8 +91,8 @@ export function Voice({ place }: { place: string }): VNode | null {
             aria-label={t.discardRecording}
             title={t.discardRecording}
             onClick={() => {
-              isKept.current = false;
-              setIsWanted(false);
+              shouldKeep.current = false;
+              setIsRecording(false);
               button.current?.focus();
             }}
           >
@@ -106,19 +106,19 @@ export function Voice({ place }: { place: string }): VNode | null {
         type="button"
         aria-label={label}
         title={label}
-        disabled={!isWanted && Attachments.of(place).isFull}
+        disabled={!isRecording && Attachments.of(draftId).isFull}
         onClick={() => {
-          setIsWanted(!isWanted);
+          setIsRecording(!isRecording);
         }}
       >
-        <Icon name={isWanted ? "stop" : "microphone"} />
+        <Icon name={isRecording ? "stop" : "microphone"} />
       </button>
     </>
   );
 }
 
 /** Records until `stop` aborts or the microphone is disconnected. Returns `undefined` if nothing was recorded. */
-async function record(stop: AbortSignal, began: (at: number) => void): Promise<File | undefined> {
+async function record(stop: AbortSignal, startedAt: (at: number) => void): Promise<File | undefined> {
   const microphone = await navigator.mediaDevices.getUserMedia({ audio: true });
   try {
     if (stop.aborted) {
@@ -132,10 +132,10 @@ async function record(stop: AbortSignal, began: (at: number) => void): Promise<F
     const { data } = await new Promise<BlobEvent>((resolve) => {
       recorder.ondataavailable = resolve;
       recorder.start();
-      began(performance.now());
+      startedAt(performance.now());
     });
-    const ending = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
-    return data.size === 0 ? undefined : new File([data], `${t.voice}.${ending}`);
+    const extension = data.type.includes("mp4") ? "m4a" : data.type.includes("ogg") ? "ogg" : "weba";
+    return data.size === 0 ? undefined : new File([data], `${t.voice}.${extension}`);
   } finally {
     for (const track of microphone.getTracks()) {
       track.stop();

@@ -1,9 +1,9 @@
 // Manages this browser's web push subscription. The push service is contacted only after the user turns push on.
 
 import { chat } from "../chat.js";
-import { Live } from "../live.js";
-import { go, parseRoute } from "../route.js";
-import { onDevice } from "../storage.js";
+import { Observable } from "../ui/observable.js";
+import { navigate, parseRoute } from "../routing/route.js";
+import { localStore } from "../storage.js";
 
 /** The storage key for this device's name. The name's prefix contains the id of the user who turned push on. */
 const KEY = "quorate.push";
@@ -16,10 +16,10 @@ const SUBSCRIBE_MAX_MS = 20_000;
  */
 const UNSUBSCRIBE_MAX_MS = 2000;
 
-export const canPush = "serviceWorker" in navigator && "PushManager" in window && onDevice !== undefined;
-export const pushes = new Live(false);
+export const canPush = "serviceWorker" in navigator && "PushManager" in window && localStore !== undefined;
+export const isPushEnabled = new Observable(false);
 
-const deviceName = () => onDevice?.getItem(KEY) ?? undefined;
+const deviceName = () => localStore?.getItem(KEY) ?? undefined;
 const ownPrefix = () => `browser-${chat.me?.id}-`;
 
 /** Turns push on. Needs the notification permission. Throws a `DOMException` if the browser cannot subscribe. */
@@ -27,12 +27,12 @@ export async function subscribe(): Promise<void> {
   const before = deviceName();
   const device = before ?? ownPrefix() + crypto.randomUUID().slice(0, 8);
   // Store the name first, so that a concurrent sign-out finds the device and removes it.
-  onDevice?.setItem(KEY, device);
+  localStore?.setItem(KEY, device);
   try {
-    const subscription = await within(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
+    const subscription = await withTimeout(SUBSCRIBE_MAX_MS, subscriptionFor(await chat.notifications.publicKey()));
     if (deviceName() === device) {
       await chat.notifications.setDevice(device, subscription.toJSON());
-      pushes.value = deviceName() === device;
+      isPushEnabled.value = deviceName() === device;
     } else {
       await subscription.unsubscribe();
     }
@@ -47,13 +47,13 @@ export async function subscribe(): Promise<void> {
 /** Turns push off. Never throws, and works even without a reachable node or a session. */
 export async function unsubscribe(): Promise<void> {
   const device = deviceName();
-  pushes.value = false;
+  isPushEnabled.value = false;
   if (device === undefined) {
     return;
   }
-  onDevice?.removeItem(KEY);
+  localStore?.removeItem(KEY);
   await Promise.allSettled([
-    within(UNSUBSCRIBE_MAX_MS, removeWorker()),
+    withTimeout(UNSUBSCRIBE_MAX_MS, removeWorker()),
     ...(device.startsWith(ownPrefix())
       ? [chat.notifications.removeDevice(device, { deadlineMs: UNSUBSCRIBE_MAX_MS })]
       : []),
@@ -64,10 +64,10 @@ export async function unsubscribe(): Promise<void> {
 export async function worker(): Promise<ServiceWorkerRegistration> {
   const registration = await navigator.serviceWorker.register(WORKER);
   // `serviceWorker.ready` cannot be used: it resolves only in pages that the worker controls, and it controls none.
-  const coming = registration.installing ?? registration.waiting;
-  while (coming && !registration.active && coming.state !== "redundant") {
+  const pending = registration.installing ?? registration.waiting;
+  while (pending && !registration.active && pending.state !== "redundant") {
     await new Promise((changed) => {
-      coming.addEventListener("statechange", changed, { once: true });
+      pending.addEventListener("statechange", changed, { once: true });
     });
   }
   return registration;
@@ -100,7 +100,7 @@ async function removeWorker(): Promise<void> {
   }
 }
 
-function within<T>(ms: number, work: Promise<T>): Promise<T> {
+function withTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     setTimeout(reject, ms, new DOMException("the browser does not answer", "TimeoutError"));
     work.then(resolve, reject);
@@ -108,7 +108,7 @@ function within<T>(ms: number, work: Promise<T>): Promise<T> {
 }
 
 /** The id of the user that `followSession` last handled, or null after a sign-out. */
-let seen: number | null | undefined;
+let lastUserId: number | null | undefined;
 
 /**
  * Updates the subscription when the user changes. Nodes remove a device when its session ends, but the browser also
@@ -116,12 +116,12 @@ let seen: number | null | undefined;
  */
 function followSession(): void {
   const user = chat.status === "signed-out" ? null : chat.me?.id;
-  if (user === undefined || user === seen) {
+  if (user === undefined || user === lastUserId) {
     return;
   }
-  seen = user;
+  lastUserId = user;
   if (deviceName()?.startsWith(ownPrefix()) && Notification.permission === "granted") {
-    pushes.value = true;
+    isPushEnabled.value = true;
     // Subscribe again, because browsers sometimes replace subscriptions. If this fails, nodes keep using the old one.
     subscribe().catch(() => undefined);
   } else {
@@ -132,6 +132,6 @@ function followSession(): void {
 if (canPush) {
   chat.subscribe(followSession);
   navigator.serviceWorker.onmessage = ({ data }) => {
-    go(parseRoute(String(data)));
+    navigate(parseRoute(String(data)));
   };
 }

@@ -2,79 +2,79 @@
 
 import type { Message, NotificationRules } from "@quorate/client";
 import { chat, nameOf, titleOf } from "../chat.js";
-import { gistOf } from "../files/describe.js";
-import { Live } from "../live.js";
-import { go, hrefOf } from "../route.js";
-import { onDevice } from "../storage.js";
+import { summaryOf } from "../files/format.js";
+import { Observable } from "../ui/observable.js";
+import { navigate, hrefOf } from "../routing/route.js";
+import { localStore } from "../storage.js";
 import { worker } from "./device.js";
 import { permits } from "./rules.js";
 
 const KEY = "quorate.notify";
 /** How long the rules are cached. A change made on another device takes effect here after this time. */
-const RULES_KEPT_MS = 60_000;
+const RULES_CACHE_MS = 60_000;
 /** Older messages cause no notification. They were imported, or arrived while the machine was asleep. */
-const NEWS_MAX_MS = 3_600_000;
+const MESSAGE_AGE_MAX_MS = 3_600_000;
 const canNotify = "Notification" in window;
 
-export const notifies = new Live(
-  canNotify && Notification.permission === "granted" && onDevice?.getItem(KEY) === "yes",
+export const isNotifyEnabled = new Observable(
+  canNotify && Notification.permission === "granted" && localStore?.getItem(KEY) === "yes",
 );
 
 /** Turns notifications on or off. Returns false if the browser denies the permission. */
-export async function setNotifies(wanted: boolean): Promise<boolean> {
-  const isGranted = wanted && (await mayNotify());
-  onDevice?.setItem(KEY, isGranted ? "yes" : "no");
-  notifies.value = isGranted;
+export async function setNotifyEnabled(wanted: boolean): Promise<boolean> {
+  const isGranted = wanted && (await requestPermission());
+  localStore?.setItem(KEY, isGranted ? "yes" : "no");
+  isNotifyEnabled.value = isGranted;
   return isGranted || !wanted;
 }
 
-export async function mayNotify(): Promise<boolean> {
+export async function requestPermission(): Promise<boolean> {
   return canNotify && (await Notification.requestPermission()) === "granted";
 }
 
-interface Wishes {
+interface PushSettings {
   rules: NotificationRules;
   blocked: readonly { user: string }[];
 }
 
-let known: { user: number; until: number; wishes: Promise<Wishes> } | undefined;
+let cache: { user: number; until: number; settings: Promise<PushSettings> } | undefined;
 
-export function forgetRules(): void {
-  known = undefined;
+export function clearSettingsCache(): void {
+  cache = undefined;
 }
 
-function wishesOf(user: number): Promise<Wishes> {
-  const before = known?.user === user ? known : undefined;
+function settingsOf(user: number): Promise<PushSettings> {
+  const before = cache?.user === user ? cache : undefined;
   if (before && before.until > Date.now()) {
-    return before.wishes;
+    return before.settings;
   }
-  const wishes = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
+  const settings = Promise.all([chat.notifications.rules(), chat.quorate.get("/v1/me/blocked")]).then(
     ([rules, { blocked }]) => ({ rules, blocked }),
-    () => before?.wishes ?? { rules: { level: "mentions" as const }, blocked: [] },
+    () => before?.settings ?? { rules: { level: "mentions" as const }, blocked: [] },
   );
-  known = { user, until: Date.now() + RULES_KEPT_MS, wishes };
-  return wishes;
+  cache = { user, until: Date.now() + RULES_CACHE_MS, settings };
+  return settings;
 }
 
 async function notify(message: Message): Promise<void> {
   const { room: name, seq, thread, sender, sender_id, mentions } = message;
-  const [room, { me }, text] = [chat.room(name), chat, gistOf(message)];
-  if (!notifies.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
+  const [room, { me }, text] = [chat.room(name), chat, summaryOf(message)];
+  if (!isNotifyEnabled.value || document.hasFocus() || !room || !me || text === "" || sender_id === me.id) {
     return;
   }
-  const isCalled = mentions === "room" || mentions?.includes(me.user) === true;
+  const isMentioned = mentions === "room" || mentions?.includes(me.user) === true;
   const isDirect = room.summary.kind === "direct";
   if (
     room.summary.muted === true
     || message.kind === "system"
-    || Date.now() - Date.parse(message.sent_at) > NEWS_MAX_MS
+    || Date.now() - Date.parse(message.sent_at) > MESSAGE_AGE_MAX_MS
   ) {
     return;
   }
-  const { rules, blocked } = await wishesOf(me.id);
+  const { rules, blocked } = await settingsOf(me.id);
   if (
     blocked.some(({ user }) => user === sender)
-    || !permits(rules, isDirect ? "direct" : isCalled ? "mention" : "message", new Date())
+    || !permits(rules, isDirect ? "direct" : isMentioned ? "mention" : "message", new Date())
   ) {
     return;
   }
@@ -86,7 +86,7 @@ async function notify(message: Message): Promise<void> {
     const notification = new Notification(title, options);
     notification.onclick = () => {
       window.focus();
-      go(route);
+      navigate(route);
       notification.close();
     };
   } catch {
@@ -96,4 +96,4 @@ async function notify(message: Message): Promise<void> {
 }
 
 chat.on("message", (message) => void notify(message));
-chat.on("blocked", forgetRules);
+chat.on("blocked", clearSettingsCache);

@@ -1,17 +1,17 @@
 import type { NotificationRules } from "@quorate/client";
 import type { TargetedEvent, VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { chat, explain } from "../chat.js";
-import { Dialog } from "../dialog.js";
-import { useStore } from "../live.js";
+import { chat, errorText } from "../chat.js";
+import { Dialog } from "../ui/dialog.js";
+import { useStore } from "../ui/observable.js";
 import { t } from "../texts.js";
-import { canPush, pushes, subscribe, unsubscribe } from "./device.js";
-import { forgetRules, mayNotify, notifies, setNotifies } from "./notify.js";
+import { canPush, isPushEnabled, subscribe, unsubscribe } from "./device.js";
+import { clearSettingsCache, requestPermission, isNotifyEnabled, setNotifyEnabled } from "./notify.js";
 
 export function NotificationSettings(): VNode {
   const [rules, setRules] = useState<NotificationRules | string>(t.loading);
   useEffect(() => {
-    void chat.notifications.rules().catch(explain).then(setRules);
+    void chat.notifications.rules().catch(errorText).then(setRules);
   }, []);
   return (
     <Dialog title={t.notifications}>
@@ -28,15 +28,15 @@ export function NotificationSettings(): VNode {
 }
 
 function ThisDevice(): VNode {
-  useStore(notifies);
-  useStore(pushes);
+  useStore(isNotifyEnabled);
+  useStore(isPushEnabled);
   const [problem, setProblem] = useState("");
   /** The requested push setting, while the change is in progress. */
   const [wanted, setWanted] = useState<boolean | undefined>(undefined);
 
   const notify = async (box: HTMLInputElement) => {
-    setProblem((await setNotifies(box.checked)) ? "" : t.notifyRefused);
-    box.checked = notifies.value;
+    setProblem((await setNotifyEnabled(box.checked)) ? "" : t.notifyRefused);
+    box.checked = isNotifyEnabled.value;
   };
   const push = async (box: HTMLInputElement) => {
     if (wanted !== undefined) {
@@ -48,15 +48,15 @@ function ThisDevice(): VNode {
     try {
       if (!box.checked) {
         await unsubscribe();
-      } else if (await mayNotify()) {
+      } else if (await requestPermission()) {
         await subscribe();
         // Also notify while the page is open. Otherwise a forgotten tab would silence this device.
-        await setNotifies(true);
+        await setNotifyEnabled(true);
       } else {
         setProblem(t.notifyRefused);
       }
     } catch (error) {
-      setProblem(error instanceof DOMException ? t.pushFailed : explain(error));
+      setProblem(error instanceof DOMException ? t.pushFailed : errorText(error));
     }
     setWanted(undefined);
   };
@@ -65,13 +65,17 @@ function ThisDevice(): VNode {
     <fieldset class="options">
       <legend>{t.onThisDevice}</legend>
       <label>
-        <input type="checkbox" checked={notifies.value} onChange={({ currentTarget }) => void notify(currentTarget)} />
+        <input
+          type="checkbox"
+          checked={isNotifyEnabled.value}
+          onChange={({ currentTarget }) => void notify(currentTarget)}
+        />
         {t.notify}
       </label>
       <label>
         <input
           type="checkbox"
-          checked={wanted ?? pushes.value}
+          checked={wanted ?? isPushEnabled.value}
           disabled={!canPush}
           onChange={({ currentTarget }) => void push(currentTarget)}
         />
@@ -90,21 +94,21 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
   const [level, setLevel] = useState(stored.level);
   const [isQuiet, setIsQuiet] = useState(stored.quiet_hours !== undefined);
   const [hours, setHours] = useState(stored.quiet_hours ?? { from: "22:00", to: "07:00", time_zone: here });
-  const [said, setSaid] = useState<{ done?: string; problem?: string }>({});
+  const [status, setStatus] = useState<{ done?: string; problem?: string }>({});
   const zones = [...new Set([here, hours.time_zone, ...Intl.supportedValuesOf("timeZone")])].sort();
 
   const save = async () => {
     if (isQuiet && hours.from === hours.to) {
-      setSaid({ problem: t.sameTimes });
+      setStatus({ problem: t.sameTimes });
       return;
     }
     try {
-      setSaid({ done: t.sending });
+      setStatus({ done: t.sending });
       await chat.notifications.setRules({ level, quiet_hours: isQuiet ? hours : undefined });
-      forgetRules();
-      setSaid({ done: t.saved });
+      clearSettingsCache();
+      setStatus({ done: t.saved });
     } catch (error) {
-      setSaid({ problem: explain(error) });
+      setStatus({ problem: errorText(error) });
     }
   };
   const field = (name: keyof typeof hours) => ({
@@ -118,7 +122,7 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
   return (
     <form
       onChange={() => {
-        setSaid({});
+        setStatus({});
       }}
       onSubmit={(event) => {
         event.preventDefault();
@@ -176,11 +180,11 @@ function Rules({ stored }: { stored: NotificationRules }): VNode {
         )}
       </div>
       <p class="problem" role="alert">
-        {said.problem}
+        {status.problem}
       </p>
       <div class="choices">
         <small class="saved" role="status">
-          {said.done}
+          {status.done}
         </small>
         <button class="main" type="submit">
           {t.save}

@@ -1,25 +1,25 @@
 // The service worker. It shows pushed notifications and opens the message on a click. It has no token or cache.
 
 import type { PushMessage } from "@quorate/client";
-import { hrefOf } from "../address.js";
+import { hrefOf } from "../routing/url.js";
 
 // TypeScript cannot load the DOM and worker types together, so the few worker types in use are declared here.
-interface Lasting {
+interface ExtendableEvent {
   waitUntil(work: Promise<unknown>): void;
 }
-interface Page {
+interface WindowClient {
   url: string;
   focus(): Promise<unknown>;
   postMessage(message: unknown): void;
 }
 interface Events {
-  install: Lasting;
-  push: Lasting & { data: { json(): PushMessage } | null };
-  notificationclick: Lasting & { notification: Notification };
+  install: ExtendableEvent;
+  push: ExtendableEvent & { data: { json(): PushMessage } | null };
+  notificationclick: ExtendableEvent & { notification: Notification };
 }
 declare const self: {
   registration: ServiceWorkerRegistration;
-  clients: { matchAll(options: object): Promise<Page[]>; openWindow(url: string): Promise<unknown> };
+  clients: { matchAll(options: object): Promise<WindowClient[]>; openWindow(url: string): Promise<unknown> };
   skipWaiting(): Promise<void>;
   addEventListener<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): void;
 };

@@ -1,13 +1,13 @@
 import { QuorateError, type SearchOptions, type SearchPage, type SearchResult } from "@quorate/client";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { chat, explain } from "../chat.js";
+import { chat, errorText } from "../chat.js";
 
 /** The search starts once the user has stopped typing for this long. */
 const PAUSE_MS = 250;
 const PAGE = 25;
 
 /** The fields of the search form. Empty fields are omitted. */
-export type Question = Partial<Record<"q" | "room" | "sender" | "from" | "to" | "order", string>>;
+export type SearchQuery = Partial<Record<"q" | "room" | "sender" | "from" | "to" | "order", string>>;
 
 interface State {
   readonly found?: SearchPage;
@@ -18,33 +18,33 @@ interface State {
 export const keyOf = ({ room, message }: SearchResult): string => `${room}/${message.seq}`;
 
 /** Runs the search. `load()` starts it again, and `load(found)` loads the next page. */
-export function useResults(question: Question): State & { load: (before?: SearchPage) => void } {
+export function useResults(query: SearchQuery): State & { load: (before?: SearchPage) => void } {
   const [state, setState] = useState<State>({});
-  const asking = useRef<AbortController | undefined>(undefined);
+  const request = useRef<AbortController | undefined>(undefined);
   const pause = useRef<ReturnType<typeof setTimeout> | undefined>(undefined);
-  const words = question.q?.trim() ?? "";
+  const words = query.q?.trim() ?? "";
 
   const stop = () => {
     clearTimeout(pause.current);
-    asking.current?.abort();
+    request.current?.abort();
   };
   const load = (before?: SearchPage) => {
     stop();
     if (words === "") {
       return;
     }
-    asking.current = new AbortController();
-    const { signal } = asking.current;
+    request.current = new AbortController();
+    const { signal } = request.current;
     setState({ found: before, isLoading: true });
     void chat
-      .search(words, { ...optionsOf(question), cursor: before?.next_cursor, signal })
+      .search(words, { ...optionsOf(query), cursor: before?.next_cursor, signal })
       .then(
-        (page): State => ({ found: before ? joined(before, page) : page }),
+        (page): State => ({ found: before ? appendPage(before, page) : page }),
         (error: unknown): State =>
           // A partly typed sender name gives `not_found`. Show that as no results.
           error instanceof QuorateError && error.code === "not_found"
             ? { found: { results: [], complete: true } }
-            : { found: before, problem: explain(error) },
+            : { found: before, problem: errorText(error) },
       )
       .then((next) => {
         if (!signal.aborted) {
@@ -57,18 +57,18 @@ export function useResults(question: Question): State & { load: (before?: Search
     setState({ isLoading: words !== "" });
     pause.current = setTimeout(load, PAUSE_MS);
     return stop;
-  }, [JSON.stringify(question)]);
+  }, [JSON.stringify(query)]);
 
   return { ...state, load };
 }
 
 /** Appends a page without duplicates. New messages may have pushed a result from one page to the next. */
-function joined(before: SearchPage, page: SearchPage): SearchPage {
+function appendPage(before: SearchPage, page: SearchPage): SearchPage {
   const results = new Map([...before.results, ...page.results].map((result) => [keyOf(result), result]));
   return { ...page, results: [...results.values()], complete: before.complete && page.complete };
 }
 
-function optionsOf({ room, sender = "", from, to, order }: Question): SearchOptions {
+function optionsOf({ room, sender = "", from, to, order }: SearchQuery): SearchOptions {
   return {
     room,
     sender: sender.trim().replace(/^@/, "") || undefined,

@@ -1,44 +1,41 @@
 import type { SearchResult } from "@quorate/client";
 import type { TargetedEvent, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
-import { keepStop, moveWithin } from "../arrows.js";
-import { PersonFace } from "../avatar.js";
+import { updateTabStop, moveFocus } from "../ui/list-navigation.js";
+import { UserAvatar } from "../ui/avatar.js";
 import { chat, nameOf, titleOf } from "../chat.js";
-import { isTouched } from "../device.js";
-import { gistOf } from "../files/describe.js";
-import { Icon } from "../icons.js";
-import { hrefOf, replace } from "../route.js";
-import { isComposing } from "../text-field.js";
+import { isTouchDevice } from "../ui/touch.js";
+import { summaryOf } from "../files/format.js";
+import { Icon } from "../ui/icons.js";
+import { hrefOf, replace } from "../routing/route.js";
+import { isComposing } from "../ui/text-field.js";
 import { t } from "../texts.js";
-import { dayOf, momentOf, timeOf } from "../time.js";
-import { type Question, keyOf, useResults } from "./results.js";
+import { dayOf, fullTimeOf, timeOf } from "../ui/time.js";
+import { type SearchQuery, keyOf, useResults } from "./results.js";
 
 /** The maximum number of results shown. After that, the user is asked to narrow the search. */
 const SHOWN_MAX = 500;
 
 /** The search page. The query is kept in the URL, so that the back button returns from a message to the results. */
-export function SearchView({ question }: { question: Question }): VNode {
+export function SearchView({ query }: { query: SearchQuery }): VNode {
   const words = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLOListElement>(null);
-  const { found, isLoading = false, problem, load } = useResults(question);
-  const [hasFilters] = useState(!isTouched() || Object.keys(question).some((name) => name !== "q"));
+  const { found, isLoading = false, problem, load } = useResults(query);
+  const [hasFilters] = useState(!isTouchDevice() || Object.keys(query).some((name) => name !== "q"));
   const results = found?.results ?? [];
   const hasMore = found?.next_cursor !== undefined;
-  const rooms = new Set([
-    ...chat.rooms.map(({ name }) => name),
-    ...(question.room === undefined ? [] : [question.room]),
-  ]);
+  const rooms = new Set([...chat.rooms.map(({ name }) => name), ...(query.room === undefined ? [] : [query.room])]);
 
   useLayoutEffect(() => {
-    if (!isTouched() || question.q === undefined) {
+    if (!isTouchDevice() || query.q === undefined) {
       words.current?.focus();
     }
   }, []);
 
-  const field = (name: keyof Question) => ({
-    value: question[name] ?? "",
+  const field = (name: keyof SearchQuery) => ({
+    value: query[name] ?? "",
     onInput: ({ currentTarget }: TargetedEvent<HTMLInputElement | HTMLSelectElement>) => {
-      replace({ page: "search", question: { ...question, [name]: currentTarget.value } });
+      replace({ page: "search", query: { ...query, [name]: currentTarget.value } });
     },
   });
   const count = results.length === 0 && !hasMore ? t.nothingFound : t.resultCount(results.length);
@@ -48,12 +45,12 @@ export function SearchView({ question }: { question: Question }): VNode {
       <header>
         <a
           class="plain back"
-          href={hrefOf(question.room === undefined ? { page: "home" } : { page: "room", room: question.room })}
+          href={hrefOf(query.room === undefined ? { page: "home" } : { page: "room", room: query.room })}
           aria-label={t.back}
         >
           <Icon name="back" />
         </a>
-        <h1 class="only-heard">{t.search}</h1>
+        <h1 class="visually-hidden">{t.search}</h1>
         <input
           ref={words}
           id="search"
@@ -73,7 +70,7 @@ export function SearchView({ question }: { question: Question }): VNode {
           }}
         />
       </header>
-      <div class="scrolls">
+      <div class="scroll-area">
         <details open={hasFilters}>
           <summary>{t.filters}</summary>
           <div class="filters">
@@ -123,9 +120,9 @@ export function SearchView({ question }: { question: Question }): VNode {
             </button>
           </p>
         )}
-        <ol ref={list} class="results" aria-label={t.results} onKeyDown={moveWithin} onFocusIn={keepStop}>
+        <ol ref={list} class="results" aria-label={t.results} onKeyDown={moveFocus} onFocusIn={updateTabStop}>
           {results.map((result, index) => (
-            <Result key={keyOf(result)} result={result} isStop={index === 0} />
+            <Result key={keyOf(result)} result={result} isTabStop={index === 0} />
           ))}
         </ol>
         <p class="hint">
@@ -149,24 +146,30 @@ export function SearchView({ question }: { question: Question }): VNode {
   );
 }
 
-function Result({ result: { room, message, excerpt }, isStop }: { result: SearchResult; isStop: boolean }): VNode {
+function Result({
+  result: { room, message, excerpt },
+  isTabStop,
+}: {
+  result: SearchResult;
+  isTabStop: boolean;
+}): VNode {
   const { seq, thread, sender, sender_id, sent_at } = message;
   return (
     <li>
-      <a href={hrefOf({ page: "room", room, side: thread, at: seq })} tabIndex={isStop ? 0 : -1} data-item>
-        <PersonFace user={sender_id} fallback={sender} />
+      <a href={hrefOf({ page: "room", room, side: thread, at: seq })} tabIndex={isTabStop ? 0 : -1} data-item>
+        <UserAvatar user={sender_id} fallback={sender} />
         <p>
           <strong>{nameOf(sender_id, sender)}</strong>{" "}
           <small>
             {roomTitle(room)} · {thread !== undefined && `${t.thread} · `}
-            <time dateTime={sent_at} title={momentOf(sent_at)}>
+            <time dateTime={sent_at} title={fullTimeOf(sent_at)}>
               {dayOf(sent_at)} {timeOf(sent_at)}
             </time>
           </small>
         </p>
         <p class="excerpt">
           {excerpt.length === 0
-            ? gistOf(message)
+            ? summaryOf(message)
             : excerpt.map(({ text, match }) => (match ? <mark>{text}</mark> : text))}
         </p>
       </a>

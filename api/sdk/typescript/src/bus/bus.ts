@@ -1,12 +1,12 @@
-import type { CallOptions } from "../calls.js";
-import { Quorate, type QuorateOptions } from "../quorate.js";
+import type { CallOptions } from "../client/calls.js";
+import { Quorate, type QuorateOptions } from "../client/quorate.js";
 import { type Change, type ChangesOptions, changes } from "./changes.js";
 import { type CampaignOptions, type Election, campaign, watchElection } from "./elections.js";
 import { Group } from "./group.js";
 import type { Guard } from "./guard.js";
 import { Hook } from "./hook.js";
 import { type LockInfo, type LockOptions, acquire, watchLock } from "./locks.js";
-import type { Stoppable } from "./patience.js";
+import type { AbortOptions } from "./retry.js";
 import { Records } from "./records.js";
 import { type Instance, type InstanceState, type RegisterOptions, Registration, watchService } from "./services.js";
 import type { Transaction, TransactionResult } from "./txn.js";
@@ -41,7 +41,7 @@ export class Bus {
   }
 
   /** Yields the lock's state now and after each change. Intermediate states may be skipped. */
-  watchLock(name: string, { signal }: Stoppable = {}): AsyncGenerator<LockInfo, void> {
+  watchLock(name: string, { signal }: AbortOptions = {}): AsyncGenerator<LockInfo, void> {
     return watchLock(this.quorate, name, signal);
   }
 
@@ -51,7 +51,7 @@ export class Bus {
   }
 
   /** Yields the election's state now and after each change. Intermediate states may be skipped. */
-  watchElection(election: string, { signal }: Stoppable = {}): AsyncGenerator<Election, void> {
+  watchElection(election: string, { signal }: AbortOptions = {}): AsyncGenerator<Election, void> {
     return watchElection(this.quorate, election, signal);
   }
 
@@ -62,7 +62,7 @@ export class Bus {
     state: InstanceState,
     options: RegisterOptions = {},
   ): Promise<Registration> {
-    return Registration.begin(this.quorate, { service, instance }, state, options);
+    return Registration.create(this.quorate, { service, instance }, state, options);
   }
 
   /** Returns the healthy instances of a service. */
@@ -72,7 +72,7 @@ export class Bus {
   }
 
   /** Yields the healthy instances now and after each change. */
-  watchService(service: string, { signal }: Stoppable = {}): AsyncGenerator<Instance[], void> {
+  watchService(service: string, { signal }: AbortOptions = {}): AsyncGenerator<Instance[], void> {
     return watchService(this.quorate, service, signal);
   }
 

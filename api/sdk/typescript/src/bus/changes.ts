@@ -1,7 +1,7 @@
 import type { FeedEvents } from "../events.js";
-import type { Quorate } from "../quorate.js";
+import type { Quorate } from "../client/quorate.js";
 import type { User } from "../types.js";
-import { POLL_MS, type Stoppable, patiently } from "./patience.js";
+import { POLL_MS, type AbortOptions, withRetries } from "./retry.js";
 
 type Nothing = Record<string, never>;
 
@@ -31,7 +31,7 @@ export type Change = {
   );
 }[keyof ChangeData];
 
-export interface ChangesOptions extends Stoppable {
+export interface ChangesOptions extends AbortOptions {
   /** Where to start: `now` (the default), `start`, or the position of the last change that you handled. */
   position?: string;
   room?: string;
@@ -44,7 +44,7 @@ export async function* changes(quorate: Quorate, options: ChangesOptions): Async
   for (;;) {
     // Do not long-poll from `now`: a retry on another node would start later and miss the changes in between.
     const query = { position, room, events: events?.join(","), wait_ms: position === "now" ? 0 : POLL_MS };
-    const page = await patiently(() => quorate.get("/v1/changes", { query, signal }), signal);
+    const page = await withRetries(() => quorate.get("/v1/changes", { query, signal }), signal);
     if (!page) {
       return;
     }

@@ -1,10 +1,10 @@
 import { QuorateError } from "../error.js";
-import type { Quorate } from "../quorate.js";
-import { randomId } from "../random.js";
-import { guarded } from "../store.js";
+import type { Quorate } from "../client/quorate.js";
+import { randomId } from "../util/random.js";
+import { runCallback } from "../util/store.js";
 import type { Change } from "./changes.js";
 import { Deadline } from "./deadline.js";
-import { POLL_MS, type Stoppable, logError, patiently } from "./patience.js";
+import { POLL_MS, type AbortOptions, logError, withRetries } from "./retry.js";
 
 /** The maximum number of deliveries in one `next` or `ack` request. */
 const DELIVERIES_MAX = 1000;
@@ -16,7 +16,7 @@ const DELAY_MS_MAX = 3_600_000;
  * The fraction of the visibility time-out that handlers may use. The time-out starts before the node responds, and the
  * `ack` needs time too.
  */
-const VISIBILITY_USED = 0.9;
+const VISIBILITY_FRACTION = 0.9;
 
 export type Delivery = Change & { id: string; attempt: number };
 
@@ -32,7 +32,7 @@ export interface Lost {
  */
 export type Handler = (delivery: Delivery, deadline: Deadline) => unknown;
 
-export interface ConsumeOptions extends Stoppable {
+export interface ConsumeOptions extends AbortOptions {
   /** The maximum number of changes that this member holds at once, 1 to 1000. Default 100. */
   max?: number;
   /**
@@ -57,7 +57,7 @@ export class Consumer {
   #held = 0;
   #whenSettled: (() => void) | undefined;
   /** The ids for the next `ack`. They are collected while the previous `ack` is in flight. */
-  #gathered: string[] = [];
+  #pendingAcks: string[] = [];
   #acknowledged = Promise.resolve();
   /** True once an `ack` has failed to reach any node during shutdown. No later `ack` is sent. */
   #hasGivenUp = false;
@@ -75,7 +75,7 @@ export class Consumer {
       throw new RangeError(`max: ${max} is not a whole number from 1 to ${DELIVERIES_MAX}`);
     }
     const path = this.#path;
-    const group = await patiently(
+    const group = await withRetries(
       () => this.#quorate.get("/v1/consumers/{group}", { path, signal }),
       signal,
       this.#report,
@@ -89,15 +89,18 @@ export class Consumer {
         // Keep one key across all retries, so that a retry returns the deliveries of a lost response.
         const headers = { "idempotency-key": randomId() };
         const input = { path, body: { max: max - this.#held, wait_ms: POLL_MS }, headers, signal };
-        const answer = await patiently(
+        const response = await withRetries(
           () => this.#quorate.post("/v1/consumers/{group}/next", input),
           signal,
           this.#report,
         );
-        if (answer?.lost) {
-          this.#tellLost(answer.lost);
+        if (response?.lost) {
+          this.#reportLost(response.lost);
         }
-        this.#begin((answer?.deliveries ?? []) as Delivery[], new Deadline(group.visibility_ms * VISIBILITY_USED));
+        this.#dispatch(
+          (response?.deliveries ?? []) as Delivery[],
+          new Deadline(group.visibility_ms * VISIBILITY_FRACTION),
+        );
       }
     } finally {
       // Finish the held deliveries, because giving them back would count as a failed attempt.
@@ -105,32 +108,32 @@ export class Consumer {
     }
   }
 
-  #begin(deliveries: readonly Delivery[], deadline: Deadline): void {
+  #dispatch(deliveries: readonly Delivery[], deadline: Deadline): void {
     const byRoom = new Map<string | undefined, Delivery[]>();
     for (const delivery of deliveries) {
       // The earlier changes of a deleted room arrive without a room name. Queue the deletion behind them.
       const room = delivery.event === "room_deleted" ? undefined : delivery.room;
-      const ofRoom = byRoom.get(room) ?? [];
-      ofRoom.push(delivery);
-      byRoom.set(room, ofRoom);
+      const roomDeliveries = byRoom.get(room) ?? [];
+      roomDeliveries.push(delivery);
+      byRoom.set(room, roomDeliveries);
     }
     this.#held += deliveries.length;
-    for (const [room, ofRoom] of byRoom) {
+    for (const [room, roomDeliveries] of byRoom) {
       const work = (this.#rooms.get(room) ?? Promise.resolve())
-        .then(() => this.#work(ofRoom, deadline))
+        .then(() => this.#handleInOrder(roomDeliveries, deadline))
         .catch(this.#report)
         .finally(() => {
           if (this.#rooms.get(room) === work) {
             this.#rooms.delete(room);
           }
-          this.#held -= ofRoom.length;
+          this.#held -= roomDeliveries.length;
           this.#whenSettled?.();
         });
       this.#rooms.set(room, work);
     }
   }
 
-  async #work(deliveries: readonly Delivery[], deadline: Deadline): Promise<void> {
+  async #handleInOrder(deliveries: readonly Delivery[], deadline: Deadline): Promise<void> {
     for (const delivery of deliveries) {
       // The deadline has passed, so another member may have the room. Continuing could reorder its changes.
       if (deadline.leftMs === 0) {
@@ -141,7 +144,7 @@ export class Consumer {
       } catch (error) {
         this.#report(error, delivery);
         await this.#acknowledged;
-        await this.#giveBack(delivery, error);
+        await this.#nack(delivery, error);
         return;
       }
       this.#acknowledge(delivery.id);
@@ -150,19 +153,19 @@ export class Consumer {
   }
 
   #acknowledge(id: string): void {
-    if (this.#gathered.push(id) > 1) {
+    if (this.#pendingAcks.push(id) > 1) {
       return;
     }
     this.#acknowledged = this.#acknowledged
       .then(async () => {
-        const body = { ids: this.#gathered.splice(0) };
+        const body = { ids: this.#pendingAcks.splice(0) };
         const send = async () => {
           await this.#quorate.post("/v1/consumers/{group}/ack", { path: this.#path, body, withoutKey: true });
           return true;
         };
         // If a later `ack` succeeded without this one, these changes would be redelivered after their successors.
         if (!this.#hasGivenUp) {
-          this.#hasGivenUp = !(await patiently(send, this.#options.signal, this.#report));
+          this.#hasGivenUp = !(await withRetries(send, this.#options.signal, this.#report));
         }
       })
       // If the `ack` is refused, the changes are redelivered.
@@ -170,17 +173,17 @@ export class Consumer {
   }
 
   /** Sends a `nack`. The nodes also take back the later deliveries of the same room. */
-  async #giveBack(delivery: Delivery, error: unknown): Promise<void> {
+  async #nack(delivery: Delivery, error: unknown): Promise<void> {
     const delayMs = this.#options.delayMs?.(delivery, error) ?? Math.min(100 * 2 ** (delivery.attempt - 1), 60_000);
     const delay_ms = Math.min(Math.max(Math.round(delayMs), 0), DELAY_MS_MAX);
     const body = { ids: [delivery.id], delay_ms, reason: reasonOf(error) };
     await this.#quorate.post("/v1/consumers/{group}/nack", { path: this.#path, body, withoutKey: true });
   }
 
-  #tellLost(lost: Lost): void {
+  #reportLost(lost: Lost): void {
     const { onLost } = this.#options;
     if (onLost) {
-      guarded(() => {
+      runCallback(() => {
         onLost(lost);
       });
     } else {
@@ -190,7 +193,7 @@ export class Consumer {
   }
 
   readonly #report = (error: unknown, delivery?: Delivery): void => {
-    guarded(() => {
+    runCallback(() => {
       (this.#options.onError ?? logError)(error, delivery);
     });
   };

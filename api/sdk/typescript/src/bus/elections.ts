@@ -1,17 +1,17 @@
-import type { Answer, BodyOf, CallOptions } from "../calls.js";
-import { pathOf } from "../path.js";
-import type { Quorate } from "../quorate.js";
-import { randomId } from "../random.js";
+import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
+import { pathOf } from "../client/path.js";
+import type { Quorate } from "../client/quorate.js";
+import { randomId } from "../util/random.js";
 import { Guard, ifLock, lockLost } from "./guard.js";
-import { TTL_MS, beatOptions } from "./heartbeat.js";
-import { type Stoppable, patiently, rest } from "./patience.js";
-import { states } from "./states.js";
+import { TTL_MS, heartbeatOptions } from "./heartbeat.js";
+import { type AbortOptions, withRetries, sleepUnlessAborted } from "./retry.js";
+import { streamStates } from "./state-stream.js";
 
 const CANDIDATE = "/v1/elections/{election}/candidates/{id}";
 
-export type Election = Answer<"get", "/v1/elections/{election}">;
+export type Election = ResponseOf<"get", "/v1/elections/{election}">;
 
-export interface CampaignOptions extends Stoppable {
+export interface CampaignOptions extends AbortOptions {
   /** The candidate's id. It must be unique, because two processes with the same id would both lead. Default: random. */
   id?: string;
   /** How long the election has no working leader if this process dies. Default 10,000. */
@@ -24,13 +24,13 @@ export interface CampaignOptions extends Stoppable {
 export async function campaign(quorate: Quorate, election: string, options: CampaignOptions): Promise<Guard> {
   const { id = randomId(), ttlMs = TTL_MS, data, signal } = options;
   const path = { election, id };
-  const stand = (call: CallOptions) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
+  const putCandidate = (call: CallOptions) => quorate.put(CANDIDATE, { ...call, path, body: { ttl_ms: ttlMs, data } });
   const withdraw = (call: CallOptions) => quorate.delete(CANDIDATE, { ...call, path });
   signal?.throwIfAborted();
 
-  let hurry = new AbortController();
+  let pause = new AbortController();
   const wake = () => {
-    hurry.abort();
+    pause.abort();
   };
   const watching = new AbortController();
   let guard: Guard | undefined;
@@ -48,11 +48,11 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
   signal?.addEventListener("abort", wake);
   try {
     for (;;) {
-      hurry = new AbortController();
+      pause = new AbortController();
       let sentAt = 0;
-      const state = await patiently(() => {
+      const state = await withRetries(() => {
         sentAt = performance.now();
-        return stand(beatOptions(ttlMs));
+        return putCandidate(heartbeatOptions(ttlMs));
       }, signal);
       signal?.throwIfAborted();
       watched ??= watch().catch(() => undefined);
@@ -62,7 +62,7 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
         // campaign.
         const headers = ifLock(election, token);
         const renew = async (call: CallOptions) => {
-          if ((await stand({ ...call, headers })).leader?.token !== token) {
+          if ((await putCandidate({ ...call, headers })).leader?.token !== token) {
             throw lockLost(`"${election}" has another leader`);
           }
           return ttlMs;
@@ -74,14 +74,14 @@ export async function campaign(quorate: Quorate, election: string, options: Camp
         });
         return guard;
       }
-      await rest(sentAt + ttlMs / 3 - performance.now(), hurry.signal);
+      await sleepUnlessAborted(sentAt + ttlMs / 3 - performance.now(), pause.signal);
       signal?.throwIfAborted();
     }
   } catch (error) {
     watching.abort();
     if (signal?.aborted) {
       // If the withdrawal fails, the candidate expires after its ttl.
-      await withdraw(beatOptions(ttlMs)).catch(() => undefined);
+      await withdraw(heartbeatOptions(ttlMs)).catch(() => undefined);
     }
     throw error;
   } finally {
@@ -94,5 +94,5 @@ export function watchElection(
   election: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Election, void> {
-  return states(quorate, pathOf("/v1/elections/{election}/stream", { election }), "election", signal);
+  return streamStates(quorate, pathOf("/v1/elections/{election}/stream", { election }), "election", signal);
 }

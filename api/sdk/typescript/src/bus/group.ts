@@ -1,10 +1,10 @@
-import type { Answer, BodyOf, CallOptions } from "../calls.js";
-import type { Quorate } from "../quorate.js";
+import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
+import type { Quorate } from "../client/quorate.js";
 import type { Change } from "./changes.js";
 import { type ConsumeOptions, Consumer, type Handler } from "./consumer.js";
-import { entries } from "./patience.js";
+import { paginate } from "./retry.js";
 
-export type GroupInfo = Answer<"get", "/v1/consumers/{group}">;
+export type GroupInfo = ResponseOf<"get", "/v1/consumers/{group}">;
 export type GroupSettings = BodyOf<"put", "/v1/consumers/{group}">;
 export type DeadLetter = Change & { attempts: number; reason?: string };
 
@@ -46,7 +46,7 @@ export class Group {
 
   /** Lists the dead letters: changes that failed too many times. */
   dead(options: CallOptions = {}): AsyncGenerator<DeadLetter, void> {
-    return entries(
+    return paginate(
       (query) => this.#quorate.get("/v1/consumers/{group}/dead", { ...options, path: this.#path, query }),
       ({ dead }) => dead as DeadLetter[],
     );

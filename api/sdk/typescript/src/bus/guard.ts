@@ -1,7 +1,7 @@
-import type { CallOptions } from "../calls.js";
+import type { CallOptions } from "../client/calls.js";
 import { QuorateError, hasCode } from "../error.js";
 import { Heartbeat } from "./heartbeat.js";
-import { isPassing } from "./patience.js";
+import { isRetryable } from "./retry.js";
 
 /**
  * The signal aborts early by this fraction of the ttl, because timers fire late, clocks drift, and work needs time to
@@ -38,9 +38,9 @@ export class Guard {
   /** Aborts with `lock_lost` shortly before the grant could expire, when a renewal is refused, and on release. */
   readonly signal: AbortSignal;
   readonly #grant: Grant;
-  readonly #over = new AbortController();
+  readonly #ended = new AbortController();
   readonly #heartbeat: Heartbeat;
-  #certainUntil = 0;
+  #validUntil = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #released: Promise<void> | undefined;
 
@@ -49,7 +49,7 @@ export class Guard {
     this.#grant = grant;
     this.token = grant.token;
     this.headers = ifLock(grant.name, grant.token);
-    this.signal = this.#over.signal;
+    this.signal = this.#ended.signal;
     this.#extend(grant.sentAt + grant.ttlMs);
     const renew = async (options: CallOptions) => {
       const sentAt = performance.now();
@@ -58,7 +58,7 @@ export class Guard {
       }
     };
     this.#heartbeat = new Heartbeat(grant.ttlMs, grant.sentAt, renew, (error) => {
-      if (!isPassing(error)) {
+      if (!isRetryable(error)) {
         this.#end(
           hasCode(error, "lock_lost") ? error : lockLost(`"${grant.name}" cannot be renewed: ${String(error)}`),
         );
@@ -68,7 +68,7 @@ export class Guard {
 
   /** Whether the grant is still held. It reads the clock, so it is correct even if blocking code delayed the timers. */
   get isHeld(): boolean {
-    if (performance.now() >= this.#certainUntil) {
+    if (performance.now() >= this.#validUntil) {
       this.#expire();
     }
     return !this.signal.aborted;
@@ -85,7 +85,7 @@ export class Guard {
 
   /** @internal Renews immediately, to find out whether the grant has ended. */
   check(): void {
-    this.#heartbeat.hurry();
+    this.#heartbeat.sendNow();
   }
 
   async #release(options: CallOptions): Promise<void> {
@@ -102,13 +102,13 @@ export class Guard {
 
   #extend(until: number): void {
     if (!this.signal.aborted) {
-      this.#certainUntil = until - this.#grant.ttlMs * MARGIN;
+      this.#validUntil = until - this.#grant.ttlMs * MARGIN;
       clearTimeout(this.#timer);
       this.#timer = setTimeout(
         () => {
           this.#expire();
         },
-        Math.max(this.#certainUntil - performance.now(), 0),
+        Math.max(this.#validUntil - performance.now(), 0),
       );
     }
   }
@@ -120,6 +120,6 @@ export class Guard {
   #end(reason: unknown): void {
     clearTimeout(this.#timer);
     void this.#heartbeat.stop();
-    this.#over.abort(reason);
+    this.#ended.abort(reason);
   }
 }

@@ -1,15 +1,15 @@
-import type { CallOptions } from "../calls.js";
-import { isPassing, rest } from "./patience.js";
+import type { CallOptions } from "../client/calls.js";
+import { isRetryable, sleepUnlessAborted } from "./retry.js";
 
 export const TTL_MS = 10_000;
 /** The maximum duration of one heartbeat call, even with a long ttl. `stop()` waits for a running call. */
-const BEAT_MS_MAX = 10_000;
+const HEARTBEAT_MS_MAX = 10_000;
 /** The minimum interval between retries of a failed heartbeat. */
 const PAUSE_MIN_MS = 10;
 
 /** Returns the call options for one heartbeat. If one node is silent, half of the time remains to try another. */
-export function beatOptions(ttlMs: number): CallOptions {
-  const deadlineMs = Math.min(Math.ceil(ttlMs / 2), BEAT_MS_MAX);
+export function heartbeatOptions(ttlMs: number): CallOptions {
+  const deadlineMs = Math.min(Math.ceil(ttlMs / 2), HEARTBEAT_MS_MAX);
   return { deadlineMs, attemptMaxMs: deadlineMs / 2, withoutKey: true };
 }
 
@@ -18,7 +18,7 @@ export class Heartbeat {
   readonly #stopping = new AbortController();
   readonly #ended: Promise<void>;
   /** Aborted to cut short the pause before the next heartbeat. */
-  #hurry = new AbortController();
+  #pause = new AbortController();
 
   /** `sentAt` is the `performance.now()` time at which the last heartbeat was sent. */
   constructor(
@@ -30,18 +30,18 @@ export class Heartbeat {
     const { signal } = this.#stopping;
     const run = async () => {
       for (let nextAt = sentAt + ttlMs / 3; ;) {
-        await rest(nextAt - performance.now(), this.#hurry.signal);
+        await sleepUnlessAborted(nextAt - performance.now(), this.#pause.signal);
         if (signal.aborted) {
           return;
         }
-        this.#hurry = new AbortController();
+        this.#pause = new AbortController();
         const began = performance.now();
         nextAt = began + ttlMs / 3;
         try {
-          await beat(beatOptions(ttlMs));
+          await beat(heartbeatOptions(ttlMs));
         } catch (error) {
           failed(error);
-          nextAt = isPassing(error) ? began + PAUSE_MIN_MS : nextAt;
+          nextAt = isRetryable(error) ? began + PAUSE_MIN_MS : nextAt;
         }
       }
     };
@@ -49,14 +49,14 @@ export class Heartbeat {
   }
 
   /** Sends the next heartbeat immediately. */
-  hurry(): void {
-    this.#hurry.abort();
+  sendNow(): void {
+    this.#pause.abort();
   }
 
   /** Stops, and resolves when no heartbeat is in flight. A heartbeat that arrived after a removal would undo it. */
   stop(): Promise<void> {
     this.#stopping.abort();
-    this.hurry();
+    this.sendNow();
     return this.#ended;
   }
 }

@@ -1,10 +1,10 @@
-import type { Answer, BodyOf, CallOptions } from "../calls.js";
-import type { Quorate } from "../quorate.js";
-import { entries } from "./patience.js";
+import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
+import type { Quorate } from "../client/quorate.js";
+import { paginate } from "./retry.js";
 
-export type HookInfo = Answer<"get", "/v1/hooks/{hook}">;
+export type HookInfo = ResponseOf<"get", "/v1/hooks/{hook}">;
 export type HookSettings = BodyOf<"put", "/v1/hooks/{hook}">;
-export type HookDelivery = Answer<"get", "/v1/hooks/{hook}/deliveries">["deliveries"][number];
+export type HookDelivery = ResponseOf<"get", "/v1/hooks/{hook}/deliveries">["deliveries"][number];
 
 /** An outgoing webhook: the leader posts each change to its URL. Receivers check the requests with `verifyWebhook`. */
 export class Hook {
@@ -31,7 +31,7 @@ export class Hook {
   }
 
   deliveries(state: HookDelivery["state"], options: CallOptions = {}): AsyncGenerator<HookDelivery, void> {
-    return entries(
+    return paginate(
       (page) =>
         this.#quorate.get("/v1/hooks/{hook}/deliveries", { ...options, path: this.#path, query: { ...page, state } }),
       ({ deliveries }) => deliveries,

@@ -1,25 +1,25 @@
-import type { Answer, BodyOf, CallOptions } from "../calls.js";
+import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import { hasCode } from "../error.js";
-import { pathOf } from "../path.js";
-import type { Quorate } from "../quorate.js";
-import { sleep } from "../time.js";
+import { pathOf } from "../client/path.js";
+import type { Quorate } from "../client/quorate.js";
+import { sleep } from "../util/time.js";
 import { Guard, lockLost } from "./guard.js";
-import { TTL_MS, beatOptions } from "./heartbeat.js";
-import type { Stoppable } from "./patience.js";
-import { states } from "./states.js";
+import { TTL_MS, heartbeatOptions } from "./heartbeat.js";
+import type { AbortOptions } from "./retry.js";
+import { streamStates } from "./state-stream.js";
 
 /** The largest `wait_ms` that nodes accept. A longer wait starts again at the back of the queue. */
 const WAIT_MS_MAX = 3_600_000;
 /** The pause before retrying a wait that failed early. With less time than this left, there is no retry. */
-const ASK_AGAIN_MS = 100;
+const RETRY_PAUSE_MS = 100;
 /**
  * The maximum number of renewals right after acquiring. If all are slow, the guard starts with the time that is left.
  */
 const RENEWALS_MAX = 3;
 
-export type LockInfo = Answer<"get", "/v1/locks/{lock}">;
+export type LockInfo = ResponseOf<"get", "/v1/locks/{lock}">;
 
-export interface LockOptions extends Stoppable {
+export interface LockOptions extends AbortOptions {
   /** A label that helps people see who holds the lock. */
   owner?: string;
   /** How long others wait if this process dies. Default 10,000. */
@@ -38,15 +38,16 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
   const endsAt = performance.now() + waitMs;
   const leftMs = () => Math.min(Math.max(Math.ceil(endsAt - performance.now()), 0), WAIT_MS_MAX);
 
-  const take = async () => {
+  const tryAcquire = async () => {
     let sentAt = performance.now();
     const body = { owner, ttl_ms: ttlMs, wait_ms: leftMs(), mode, data };
     // All attempts use one idempotency key, which keeps the position in the queue across a failover.
     const { token, expires_in_ms } = await quorate.put("/v1/locks/{lock}", { path, body, signal });
     const renew = async (call: CallOptions) =>
-      (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(asLost)).expires_in_ms;
+      (await quorate.post("/v1/locks/{lock}/renew", { ...call, path, body: { token } }).catch(throwAsLockLost))
+        .expires_in_ms;
     const release = (call: CallOptions) =>
-      quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(asLost);
+      quorate.delete("/v1/locks/{lock}", { ...call, path, query: { token } }).catch(throwAsLockLost);
     sentAt -= ttlMs - expires_in_ms;
     try {
       // Waiting may have used up most of the ttl that the client can rely on, so renew first.
@@ -55,7 +56,7 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
         sentAt -= ttlMs - (await renew({ signal, withoutKey: true }));
       }
     } catch (error) {
-      await release(beatOptions(ttlMs)).catch(() => undefined);
+      await release(heartbeatOptions(ttlMs)).catch(() => undefined);
       throw error;
     }
     return new Guard({ name: lock, token, ttlMs, sentAt, renew, release });
@@ -63,20 +64,20 @@ export async function acquire(quorate: Quorate, lock: string, options: LockOptio
 
   for (;;) {
     try {
-      return await take();
+      return await tryAcquire();
     } catch (error) {
       // When a node dies, its waiters are removed, and so are the locks that they were granted in the meantime.
-      const isOverEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
-      if (!isOverEarly || leftMs() < ASK_AGAIN_MS) {
+      const endedEarly = hasCode(error, "lock_held") || hasCode(error, "lock_lost");
+      if (!endedEarly || leftMs() < RETRY_PAUSE_MS) {
         throw error;
       }
     }
-    await sleep(ASK_AGAIN_MS, signal);
+    await sleep(RETRY_PAUSE_MS, signal);
   }
 }
 
 /** Rethrows a 403 as `lock_lost`. Nodes send 403 to a former holder once another user holds the lock. */
-function asLost(error: unknown): never {
+function throwAsLockLost(error: unknown): never {
   throw hasCode(error, "forbidden") ? lockLost((error as Error).message) : error;
 }
 
@@ -85,5 +86,5 @@ export function watchLock(
   lock: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<LockInfo, void> {
-  return states(quorate, pathOf("/v1/locks/{lock}/stream", { lock }), "lock", signal);
+  return streamStates(quorate, pathOf("/v1/locks/{lock}/stream", { lock }), "lock", signal);
 }

@@ -1,18 +1,18 @@
-import type { Answer, CallOptions } from "../calls.js";
+import type { ResponseOf, CallOptions } from "../client/calls.js";
 import { hasCode } from "../error.js";
-import { pauseAfter } from "../nodes.js";
-import { pathOf } from "../path.js";
-import type { Quorate } from "../quorate.js";
-import { sleep } from "../time.js";
+import { backoffMs } from "../client/nodes.js";
+import { pathOf } from "../client/path.js";
+import type { Quorate } from "../client/quorate.js";
+import { sleep } from "../util/time.js";
 import { Deadline } from "./deadline.js";
-import { entries } from "./patience.js";
+import { paginate } from "./retry.js";
 import { type Condition, type Operation, operation } from "./txn.js";
 
 const RECORD = "/v1/records/{collection}/{key}";
 /** The default deadline of `update`. If it keeps conflicting for this long, it throws `precondition_failed`. */
 const UPDATE_MS_MAX = 30_000;
 
-export type StoredRecord<T> = Omit<Answer<"get", typeof RECORD>, "value"> & { value: T };
+export type StoredRecord<T> = Omit<ResponseOf<"get", typeof RECORD>, "value"> & { value: T };
 
 export interface WriteOptions extends CallOptions {
   /** The time after which the record is deleted. A write without it makes the record permanent. */
@@ -48,12 +48,12 @@ export class Records<T> {
   }
 
   async put(key: string, value: T, options: WriteOptions = {}): Promise<StoredRecord<T>> {
-    const input = { ...guardedBy(options), path: this.#path(key), body: { value, ttl_ms: options.ttlMs } };
+    const input = { ...withPrecondition(options), path: this.#path(key), body: { value, ttl_ms: options.ttlMs } };
     return (await this.#quorate.put(RECORD, input)) as StoredRecord<T>;
   }
 
   async delete(key: string, options: Omit<WriteOptions, "ttlMs"> = {}): Promise<void> {
-    await this.#quorate.delete(RECORD, { ...guardedBy(options), path: this.#path(key) });
+    await this.#quorate.delete(RECORD, { ...withPrecondition(options), path: this.#path(key) });
   }
 
   /**
@@ -72,7 +72,7 @@ export class Records<T> {
       try {
         return await this.put(key, value, { ...options, ...deadline.options, rev: before?.rev ?? null });
       } catch (error) {
-        const pauseMs = pauseAfter(conflicts, Math.random());
+        const pauseMs = backoffMs(conflicts, Math.random());
         if (!hasCode(error, "precondition_failed") || pauseMs >= deadline.leftMs) {
           throw error;
         }
@@ -84,7 +84,7 @@ export class Records<T> {
   /** Lists the records in key order. Each page of up to 500 records is read from one consistent state. */
   list({ prefix, ...options }: CallOptions & { prefix?: string } = {}): AsyncGenerator<StoredRecord<T>, void> {
     const path = { collection: this.#collection };
-    return entries(
+    return paginate(
       (page) => this.#quorate.get("/v1/records/{collection}", { ...options, path, query: { ...page, prefix } }),
       ({ records }) => records as StoredRecord<T>[],
     );
@@ -111,7 +111,7 @@ export class Records<T> {
   }
 }
 
-function guardedBy({ rev, signal, deadlineMs, headers }: WriteOptions): CallOptions {
+function withPrecondition({ rev, signal, deadlineMs, headers }: WriteOptions): CallOptions {
   const condition: Record<string, string> = rev === null ? { "if-none-match": "*" } : { "if-match": `"${rev ?? ""}"` };
   return { signal, deadlineMs, headers: rev === undefined ? headers : { ...headers, ...condition } };
 }

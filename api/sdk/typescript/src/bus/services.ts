@@ -1,13 +1,13 @@
-import type { Answer, BodyOf, CallOptions } from "../calls.js";
+import type { ResponseOf, BodyOf, CallOptions } from "../client/calls.js";
 import { hasCode } from "../error.js";
-import type { Quorate } from "../quorate.js";
-import { guarded } from "../store.js";
+import type { Quorate } from "../client/quorate.js";
+import { runCallback } from "../util/store.js";
 import { Heartbeat, TTL_MS } from "./heartbeat.js";
-import { POLL_MS, logError, patiently } from "./patience.js";
+import { POLL_MS, logError, withRetries } from "./retry.js";
 
 const INSTANCE = "/v1/services/{service}/{instance}";
 
-export type Instance = Answer<"put", typeof INSTANCE>;
+export type Instance = ResponseOf<"put", typeof INSTANCE>;
 export type InstanceState = Omit<BodyOf<"put", typeof INSTANCE>, "ttl_ms">;
 
 export interface RegisterOptions {
@@ -20,7 +20,7 @@ export interface RegisterOptions {
   onError?: (error: unknown) => void;
 }
 
-interface Names {
+interface InstancePath {
   service: string;
   instance: string;
 }
@@ -28,7 +28,7 @@ interface Names {
 /** An instance that is listed for as long as this process sends its heartbeats. */
 export class Registration {
   readonly #quorate: Quorate;
-  readonly #path: Names;
+  readonly #path: InstancePath;
   readonly #heartbeat: Heartbeat;
   #body: InstanceState & { ttl_ms: number };
   /** The last request. Requests are sent one at a time, so that an older state cannot overwrite a newer one. */
@@ -36,9 +36,9 @@ export class Registration {
   #isClosed = false;
 
   /** @internal */
-  static async begin(
+  static async create(
     quorate: Quorate,
-    path: Names,
+    path: InstancePath,
     state: InstanceState,
     options: RegisterOptions,
   ): Promise<Registration> {
@@ -50,7 +50,7 @@ export class Registration {
 
   private constructor(
     quorate: Quorate,
-    path: Names,
+    path: InstancePath,
     body: InstanceState & { ttl_ms: number },
     sentAt: number,
     { onError = logError }: RegisterOptions,
@@ -59,7 +59,7 @@ export class Registration {
     this.#path = path;
     this.#body = body;
     const failed = (error: unknown) => {
-      guarded(() => {
+      runCallback(() => {
         onError(error);
       });
     };
@@ -109,24 +109,24 @@ export async function* watchService(
     return quorate.get("/v1/services/{service}", { path: { service }, query, signal });
   };
   // A position expires when a backup is restored. In that case, read the current list without one.
-  const anew = (error: unknown) => {
+  const restartIfExpired = (error: unknown) => {
     if (!hasCode(error, "position_expired")) {
       throw error;
     }
     return read();
   };
   let position: string | undefined;
-  let shown: string | undefined;
+  let lastYielded: string | undefined;
   for (;;) {
-    const answer = await patiently(() => read(position).catch(anew), signal);
-    if (!answer) {
+    const response = await withRetries(() => read(position).catch(restartIfExpired), signal);
+    if (!response) {
       return;
     }
-    position = answer.position;
-    const text = JSON.stringify(answer.instances);
-    if (text !== shown) {
-      shown = text;
-      yield answer.instances;
+    position = response.position;
+    const text = JSON.stringify(response.instances);
+    if (text !== lastYielded) {
+      lastYielded = text;
+      yield response.instances;
     }
   }
 }

@@ -1,8 +1,8 @@
-import type { Answer, AnyInput, BodyOf, Input, Method, Path } from "../calls.js";
-import { pathOf } from "../path.js";
+import type { ResponseOf, AnyInput, BodyOf, Input, Method, Path } from "../client/calls.js";
+import { pathOf } from "../client/path.js";
 
 export type Transaction = BodyOf<"post", "/v1/txn">;
-export type TransactionResult = Answer<"post", "/v1/txn">;
+export type TransactionResult = ResponseOf<"post", "/v1/txn">;
 export type Condition = NonNullable<Transaction["if"]>[number];
 export type Operation = NonNullable<Transaction["then"]>[number];
 

@@ -1,0 +1,402 @@
+import { hasCode, isRefusal } from "../error.js";
+import type { FeedEvent, FeedEvents } from "../events.js";
+import { Feed } from "./feed.js";
+import type { Files } from "../client/files.js";
+import { backoffMs } from "../client/nodes.js";
+import type { Notifications } from "../client/notifications.js";
+import { People } from "./people.js";
+import { Quorate, type QuorateOptions } from "../client/quorate.js";
+import type { Room } from "./room.js";
+import { Rooms, type Unread } from "./rooms.js";
+import type { SearchOptions, SearchPage } from "../client/search.js";
+import { ChangeBatcher, Store, runCallback } from "../util/store.js";
+import { sleep } from "../util/time.js";
+import type { Credentials, Invitation, Me, NewRoom, NewUser, Presence, User } from "../types.js";
+
+export interface ChatOptions extends QuorateOptions {
+  /**
+   * The maximum number of rooms in memory. The least active are evicted, and a new message reloads them. Default 1000.
+   */
+  roomsMax?: number;
+  /**
+   * The maximum number of rooms with messages in memory. The least recently loaded room drops its messages. Default 20.
+   */
+  loadedRoomsMax?: number;
+  /**
+   * The maximum number of messages in memory per room or thread. Loading more evicts those at the opposite end. Default
+   * 1000.
+   */
+  messagesMax?: number;
+}
+
+/** The connection status. It is `closed` before the first sign-in or `resume()`, and after `close()`. */
+export type ChatStatus = "closed" | "signed-out" | "connecting" | "online";
+
+const OVERVIEW_PAGE = 200;
+const WATCHED_MAX = 500;
+/** The maximum length of the `presence` parameters. Nodes accept 32 KiB of request line and headers. */
+const WATCHED_LENGTH_MAX = 24_000;
+/** The longest pause between retries while nodes refuse the feed. */
+const PAUSE_MAX_MS = 10_000;
+
+/**
+ * One user's view of the chat: objects that a single feed keeps up to date. Subscribers are notified of changes to the
+ * status, rooms and people. For a room's messages, subscribe to the `Room`.
+ */
+export class Chat extends Store {
+  /** The underlying client, for all other calls of docs/API.md. */
+  readonly quorate: Quorate;
+  readonly #changes = new ChangeBatcher();
+  readonly #people: People;
+  readonly #rooms: Rooms;
+  readonly #roomsMax: number;
+  readonly #listeners = new Map<string, Set<{ callback: (data: never) => void }>>();
+  /** The seq of the last message passed to listeners, by room. It filters out events that arrive twice. */
+  readonly #lastEmittedSeq = new Map<string, number>();
+  #me: Me = { user: "", id: -1, role: "user" };
+  #invitations: readonly Invitation[] = [];
+  #invitationsRequestId = 0;
+  #watched: readonly string[] = [];
+  #status: ChatStatus = "closed";
+  #feed: Feed | undefined;
+  /** The number of failures since the last successful connection. */
+  #failures = 0;
+  #running = new AbortController();
+
+  constructor(options: ChatOptions = {}) {
+    super();
+    const { roomsMax = 1000, loadedRoomsMax = 20, messagesMax = 1000 } = options;
+    const quorate = new Quorate(options);
+    const changes = this.#changes;
+    const me = () => this.#me;
+    const changed = () => {
+      changes.add(this);
+    };
+    this.quorate = quorate;
+    this.#roomsMax = roomsMax;
+    this.#people = new People(quorate, changed);
+    this.#rooms = new Rooms({ quorate, changes, roomsMax, loadedRoomsMax, messagesMax, me, changed });
+  }
+
+  get status(): ChatStatus {
+    return this.#status;
+  }
+
+  /** The signed-in user. */
+  get me(): Me | undefined {
+    return this.#me.id < 0 ? undefined : this.#me;
+  }
+
+  /** The user's rooms, most recently active first. Returns a new array whenever any of them has changed. */
+  get rooms(): readonly Room[] {
+    return this.#rooms.list;
+  }
+
+  get unread(): Unread {
+    return this.#rooms.unread;
+  }
+
+  /** Rooms that the user may `join()` or `decline()`. */
+  get invitations(): readonly Invitation[] {
+    return this.#invitations;
+  }
+
+  get files(): Files {
+    return this.quorate.files;
+  }
+
+  get notifications(): Notifications {
+    return this.quorate.notifications;
+  }
+
+  /** Finds messages in the user's rooms by words and "phrases". */
+  search(words: string, options?: SearchOptions): Promise<SearchPage> {
+    return this.quorate.search(words, options);
+  }
+
+  /** Returns the room if it is in memory. */
+  room(name: string): Room | undefined {
+    return this.#rooms.get(name);
+  }
+
+  /**
+   * Returns the profile for a message's `sender_id` or a current user name. The first call starts loading it and
+   * returns `undefined`. Subscribers are notified when the profile arrives or changes.
+   */
+  person(idOrName: number | string): User | undefined {
+    return this.#people.get(idOrName);
+  }
+
+  /** Returns the presence of a user that was passed to `watchPresence()`. */
+  presence(user: string): Presence | undefined {
+    return this.#people.presence(user);
+  }
+
+  /** Resumes the session in `storage`, or signs in with `getJwt`. Returns false if the user has to sign in. */
+  async resume(): Promise<boolean> {
+    try {
+      await this.#start(() => this.quorate.resume());
+    } catch (error) {
+      // The stored session has ended.
+      if (!hasCode(error, "unauthenticated")) {
+        throw error;
+      }
+    }
+    return this.quorate.isSignedIn;
+  }
+
+  /** Signs in, and resolves when the rooms are loaded. */
+  async signIn(credentials: Credentials): Promise<void> {
+    await this.#start(() => this.quorate.signIn(credentials));
+  }
+
+  /** Creates an account and signs in. The nodes must run with `--sign-up open`. */
+  async signUp(user: NewUser & { password: string }): Promise<void> {
+    await this.#start(() => this.quorate.signUp(user));
+  }
+
+  async signOut(): Promise<void> {
+    this.#stop("signed-out");
+    await this.quorate.signOut();
+  }
+
+  /** Closes the connection but stays signed in. Call `resume()` to reconnect. */
+  close(): void {
+    this.#stop("closed");
+  }
+
+  /** Returns a room that the user is a member of, and loads it if it is not in memory. */
+  open(name: string): Promise<Room> {
+    return this.#rooms.find(name);
+  }
+
+  /** Joins a room that is open to the user. With `create`, creates a public room if it does not exist. */
+  async join(name: string, { create = false } = {}): Promise<Room> {
+    const member = { path: { room: name, user: this.#me.user } };
+    try {
+      await this.quorate.put("/v1/rooms/{room}/members/{user}", member);
+    } catch (error) {
+      if (!create || !hasCode(error, "not_found")) {
+        throw error;
+      }
+      try {
+        await this.quorate.post("/v1/rooms", { body: { room: name, kind: "public" } });
+      } catch (refusal) {
+        if (!hasCode(refusal, "already_exists")) {
+          throw refusal;
+        }
+        // Another client created the room first.
+        await this.quorate.put("/v1/rooms/{room}/members/{user}", member);
+      }
+    }
+    return this.open(name);
+  }
+
+  async create(room: NewRoom): Promise<Room> {
+    await this.quorate.post("/v1/rooms", { body: room });
+    return this.open(room.room);
+  }
+
+  /** Returns the direct room with this user, and creates it if necessary. */
+  async direct(user: string): Promise<Room> {
+    const { room } = await this.quorate.put("/v1/direct/{user}", { path: { user } });
+    return this.open(room);
+  }
+
+  /** Declines an invitation. */
+  async decline(room: string): Promise<void> {
+    const path = { room, user: this.#me.user };
+    await this.quorate.delete("/v1/rooms/{room}/invitations/{user}", { path });
+  }
+
+  /** Sets the users whose presence the feed reports, at most 500. */
+  watchPresence(users: readonly string[]): void {
+    let length = 0;
+    const watched = [...new Set(users)].sort().filter((user) => {
+      length += encodeURIComponent(user).length + "&presence=".length;
+      return length <= WATCHED_LENGTH_MAX;
+    });
+    if (watched.join("/") !== this.#watched.join("/")) {
+      this.#watched = watched.slice(0, WATCHED_MAX);
+      this.#people.watch(this.#watched);
+      this.#feed?.watch(this.#watched);
+    }
+  }
+
+  /**
+   * Calls the listener for each event with this name, after the event has been applied. Returns a function that removes
+   * the listener.
+   */
+  on<Name extends keyof FeedEvents>(event: Name, listener: (data: FeedEvents[Name]) => void): () => void {
+    const listeners = this.#listeners.get(event) ?? new Set();
+    const entry = { callback: listener as (data: never) => void };
+    this.#listeners.set(event, listeners.add(entry));
+    return () => {
+      listeners.delete(entry);
+    };
+  }
+
+  /**
+   * Stops all activity of the previous user, so that none of it runs as the next one, then signs in. Resolves when the
+   * overview is loaded.
+   */
+  async #start(signIn: () => Promise<unknown>): Promise<void> {
+    this.#stop("connecting");
+    const running = new AbortController();
+    this.#running = running;
+    try {
+      await signIn();
+      if (this.quorate.isSignedIn) {
+        await new Promise<void>((resolve, reject) => {
+          this.#run(running.signal, resolve).then(resolve, reject);
+        });
+      }
+    } finally {
+      if (!this.#feed && !running.signal.aborted) {
+        this.#stop(this.quorate.isSignedIn ? "closed" : "signed-out");
+      }
+    }
+  }
+
+  async #run(signal: AbortSignal, ready: () => void): Promise<void> {
+    let isReady = false;
+    const isAborted = () => signal.aborted;
+    while (!isAborted()) {
+      try {
+        if (!this.#feed) {
+          this.#feed = await this.#loadOverview(signal);
+          ready();
+          isReady = true;
+        }
+        await this.#feed.run(signal);
+      } catch (error) {
+        if (isAborted()) {
+          return;
+        }
+        if (!this.quorate.isSignedIn) {
+          this.#stop("signed-out");
+          throw error;
+        }
+        if (isRefusal(error) && !isReady) {
+          throw error;
+        }
+        if (hasCode(error, "position_expired")) {
+          this.#feed = undefined;
+        }
+        const pauseMs = backoffMs(this.#failures++, Math.random(), PAUSE_MAX_MS);
+        await sleep(pauseMs, signal).catch(() => undefined);
+      }
+    }
+  }
+
+  /** Loads the user and their rooms, and returns a feed that starts at the overview's position. */
+  async #loadOverview(signal: AbortSignal): Promise<Feed> {
+    const me = await this.quorate.get("/v1/me", { signal });
+    const first = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE }, signal });
+    const rooms = [...first.rooms];
+    for (let cursor = first.next_cursor; cursor !== undefined && rooms.length < this.#roomsMax;) {
+      const page = await this.quorate.get("/v1/overview", { query: { limit: OVERVIEW_PAGE, cursor }, signal });
+      rooms.push(...page.rooms);
+      cursor = page.next_cursor;
+    }
+    signal.throwIfAborted();
+    this.#me = me;
+    this.#lastEmittedSeq.clear();
+    this.#invitations = first.invitations ?? [];
+    this.#changes.batch(() => {
+      this.#rooms.reload(rooms.slice(0, this.#roomsMax));
+    });
+    return new Feed(this.quorate, first.position, this.#watched, {
+      apply: (events) => {
+        this.#applyBatch(events);
+      },
+      connected: (isConnected) => {
+        this.#setStatus(isConnected ? "online" : "connecting");
+        if (isConnected) {
+          this.#failures = 0;
+          this.#rooms.connected();
+        }
+      },
+    });
+  }
+
+  #applyBatch(events: readonly FeedEvent[]): void {
+    this.#changes.batch(() => {
+      events.forEach((event) => {
+        this.#applyEvent(event);
+      });
+    });
+    for (const { event, data } of events) {
+      if (event === "message") {
+        if (data.seq <= (this.#lastEmittedSeq.get(data.room) ?? 0)) {
+          continue;
+        }
+        this.#lastEmittedSeq.set(data.room, data.seq);
+      }
+      for (const { callback } of this.#listeners.get(event) ?? []) {
+        runCallback(() => {
+          callback(data as never);
+        });
+      }
+    }
+  }
+
+  #applyEvent(event: FeedEvent): void {
+    switch (event.event) {
+      case "invitation":
+        this.#invitations = this.#invitations.filter(({ room }) => room !== event.data.room);
+        this.#changes.add(this);
+        if (event.data.invited) {
+          void this.#reloadInvitations();
+        }
+        break;
+      case "user":
+        if ("user" in event.data && event.data.id === this.#me.id) {
+          this.#me = { ...this.#me, user: event.data.user };
+        }
+        this.#people.apply(event.data);
+        break;
+      case "presence":
+        this.#people.applyPresence(event.data);
+        break;
+      default:
+        this.#rooms.apply(event);
+    }
+  }
+
+  /** Reloads the invitations, because the event does not say who sent the invitation. */
+  async #reloadInvitations(): Promise<void> {
+    this.#invitationsRequestId += 1;
+    const requestId = this.#invitationsRequestId;
+    try {
+      const { invitations } = await this.quorate.get("/v1/me/invitations");
+      // Ignore the response if a newer request has been sent.
+      if (requestId === this.#invitationsRequestId) {
+        this.#invitations = invitations;
+        this.#changes.add(this);
+      }
+    } catch {
+      // The next overview includes the invitations.
+    }
+  }
+
+  #stop(status: ChatStatus): void {
+    this.#running.abort();
+    this.#feed = undefined;
+    this.#invitationsRequestId += 1;
+    this.#changes.batch(() => {
+      this.#rooms.clear();
+      this.#people.clear();
+      this.#invitations = [];
+      this.#me = { user: "", id: -1, role: "user" };
+      this.#setStatus(status);
+    });
+  }
+
+  #setStatus(status: ChatStatus): void {
+    if (status !== this.#status) {
+      this.#status = status;
+      this.#changes.add(this);
+    }
+  }
+}

@@ -1,0 +1,160 @@
+import { QuorateError, isRefusal } from "../error.js";
+import type { FeedEvent } from "../events.js";
+import { backoffMs } from "../client/nodes.js";
+import { pathOf } from "../client/path.js";
+import type { Quorate } from "../client/quorate.js";
+import { SseDecoder } from "../client/sse.js";
+import { sleep, onFreezeChange, onOnline } from "../util/time.js";
+import type { Stream } from "../client/transport.js";
+
+/** Nodes send a frame at least every 15 s, so a connection that is silent for this long is dead. */
+const SILENT_MS_MAX = 20_000;
+/** How often to check for silence. The check uses the wall clock, so it fires soon after a laptop wakes up. */
+const CHECK_INTERVAL_MS = 2000;
+/** The longest pause between connection attempts. The pause ends early when the browser comes back online. */
+const PAUSE_MAX_MS = 10_000;
+/** The maximum random delay before reconnecting, so that a stopped node's clients do not all reconnect at once. */
+const RECONNECT_JITTER_MS = 300;
+
+export interface FeedHandlers {
+  /** Receives events in order. The feed's position advances after this returns. */
+  apply(events: readonly FeedEvent[]): void;
+  /** Called when the connection is established or lost. */
+  connected(isConnected: boolean): void;
+}
+
+/** Streams all of the user's events after a position, and reconnects whenever the stream breaks. */
+export class Feed {
+  readonly #quorate: Quorate;
+  readonly #handlers: FeedHandlers;
+  #position: string;
+  #presence: readonly string[];
+  #stream: Stream | undefined;
+  #isFrozen = false;
+  /** Aborted to cut short the pause before the next connection. */
+  #pause = new AbortController();
+
+  constructor(quorate: Quorate, position: string, presence: readonly string[], handlers: FeedHandlers) {
+    this.#quorate = quorate;
+    this.#position = position;
+    this.#presence = presence;
+    this.#handlers = handlers;
+  }
+
+  /** Sets the users whose presence the feed reports. This reconnects, because the list is part of the request. */
+  watch(presence: readonly string[]): void {
+    this.#presence = presence;
+    this.reconnect();
+  }
+
+  reconnect(): void {
+    this.#pause.abort();
+    this.#stream?.close();
+  }
+
+  /**
+   * Runs until the signal aborts. Throws if the nodes refuse the stream: the position has expired (410), or the user is
+   * signed out.
+   */
+  async run(signal: AbortSignal): Promise<void> {
+    const reconnect = () => {
+      this.reconnect();
+    };
+    signal.addEventListener("abort", reconnect);
+    const stop = onOnline(reconnect);
+    // Disconnect while the page is frozen: it shows nothing, and an open feed suppresses push notifications.
+    const stopFreezing = onFreezeChange((isFrozen) => {
+      this.#isFrozen = isFrozen;
+      reconnect();
+    });
+    try {
+      for (let failures = 0; ;) {
+        this.#pause = new AbortController();
+        const hasReceived = !this.#isFrozen && (await this.#readConnection(signal));
+        if (signal.aborted) {
+          return;
+        }
+        this.#handlers.connected(false);
+        failures = hasReceived ? 0 : failures + 1;
+        const pauseMs = hasReceived
+          ? RECONNECT_JITTER_MS * Math.random()
+          : backoffMs(failures + 5, Math.random(), PAUSE_MAX_MS);
+        await sleep(pauseMs, this.#pause.signal).catch(() => undefined);
+      }
+    } finally {
+      signal.removeEventListener("abort", reconnect);
+      stop();
+      stopFreezing();
+    }
+  }
+
+  /** Reads one connection until it ends. Returns whether any event arrived. */
+  async #readConnection(signal: AbortSignal): Promise<boolean> {
+    const presence = this.#presence;
+    const path = pathOf("/v1/stream", {}, { position: this.#position, presence });
+    let stream: Stream;
+    try {
+      stream = await this.#quorate.openStream(path, signal);
+    } catch (error) {
+      if (isRefusal(error) || !(error instanceof QuorateError)) {
+        throw error;
+      }
+      return false;
+    }
+    this.#stream = stream;
+    if (presence !== this.#presence || this.#isFrozen) {
+      // `reconnect()` was called while the stream was still opening, and could not close it.
+      stream.close();
+    }
+    let receivedAt = Date.now();
+    let hasReceived = false;
+    const silenceCheck = setInterval(() => {
+      if (Date.now() - receivedAt > SILENT_MS_MAX) {
+        stream.close();
+      }
+    }, CHECK_INTERVAL_MS);
+    try {
+      const [text, frames] = [new TextDecoder(), new SseDecoder()];
+      for (;;) {
+        // Treat the end of the stream, an error and silence alike: the next connection delivers the remaining events.
+        const chunk = await stream.chunks.read().catch(() => undefined);
+        if (!chunk?.value || signal.aborted) {
+          return hasReceived;
+        }
+        receivedAt = Date.now();
+        const events = frames
+          .push(text.decode(chunk.value, { stream: true }))
+          .map(({ event, id, data }) => ({ event, position: id, data: JSON.parse(data) as unknown }) as FeedEvent);
+        if (events.length > 0) {
+          if (!hasReceived) {
+            hasReceived = true;
+            this.#handlers.connected(true);
+          }
+          this.#deliver(events);
+        }
+      }
+    } finally {
+      clearInterval(silenceCheck);
+      this.#stream = undefined;
+      stream.close();
+      if (!this.#pause.signal.aborted) {
+        stream.lost();
+      }
+    }
+  }
+
+  #deliver(events: readonly FeedEvent[]): void {
+    this.#handlers.apply(events);
+    for (const { event, position } of events) {
+      if (event === "expired") {
+        throw new QuorateError({
+          code: "position_expired",
+          status: 410,
+          detail: "the position is no longer kept",
+          retryable: false,
+        });
+      }
+      this.#position = position ?? this.#position;
+    }
+  }
+}

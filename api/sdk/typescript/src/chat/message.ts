@@ -1,0 +1,118 @@
+import type { EventOf } from "../events.js";
+import type { QuorateError } from "../error.js";
+import type { FileInfo } from "../client/files.js";
+import type { Message, NewMessage, Reaction } from "../types.js";
+
+/** A message to send. The text is optional if there are files. */
+export interface Draft extends Partial<Omit<NewMessage, "files">> {
+  /**
+   * Files from `files.upload()` or from another message. A file given only by its id appears once the feed delivers the
+   * message.
+   */
+  files?: readonly (FileInfo | string)[];
+}
+
+/** A message that the cluster has stored. */
+export interface StoredMessage extends Message {
+  readonly state: "sent";
+  /** A key for rendering lists. It stays the same when a pending message becomes a stored one. */
+  readonly key: string;
+  readonly reactions: readonly Reaction[];
+  /** The number of replies in the message's thread. */
+  readonly replies: number;
+  /** The seq of the newest reply. */
+  readonly last_reply?: number;
+}
+
+/** A message from this client that the cluster has not stored yet, or has refused. */
+export interface PendingMessage extends Draft {
+  text: string;
+  readonly files?: FileInfo[];
+  /** The ids of all attached files, including those that were given only by id. */
+  readonly fileIds?: string[];
+  readonly state: "pending" | "failed";
+  readonly key: string;
+  readonly client_id: string;
+  readonly sender: string;
+  /** The send time, by this machine's clock. */
+  readonly sent_at: string;
+  readonly seq?: undefined;
+  /** The reason why sending failed. */
+  readonly error?: QuorateError;
+  /**
+   * Resends a failed message. It is never stored twice. A refused message moves to the back of the queue. A message
+   * that reached no node keeps its position, and is also resent when the feed reconnects or the user sends another.
+   */
+  retry(): void;
+  /** Drops a failed message. If `error.outcome` is "unknown", the cluster may have stored it anyway. */
+  discard(): void;
+}
+
+export type RoomMessage = StoredMessage | PendingMessage;
+
+/** A message as it appears in a page of history. */
+export type LoadedMessage = Message & { reactions?: readonly Reaction[]; replies?: number; last_reply?: number };
+
+export interface CurrentUser {
+  readonly user: string;
+  readonly id: number;
+}
+
+export function toStored(message: LoadedMessage, me: CurrentUser): StoredMessage {
+  const isMine = message.sender_id === me.id && message.client_id !== undefined;
+  return {
+    ...message,
+    state: "sent",
+    key: isMine ? keyOf(message.client_id) : `seq ${message.seq}`,
+    reactions: message.reactions ?? [],
+    replies: message.replies ?? 0,
+  };
+}
+
+export function keyOf(clientId: string | undefined): string {
+  return `client ${clientId}`;
+}
+
+/**
+ * Applies an edit event, unless the message is redacted or already has that revision. Edit events carry the current
+ * text, so the revision may have arrived before.
+ */
+export function applyEdit<M extends Message>(
+  message: M,
+  { rev, text, edited_at, mentions }: EventOf<"edit">["data"],
+): M {
+  if (rev <= message.rev || message.redacted_at !== undefined) {
+    return message;
+  }
+  return { ...message, rev, text, edited_at, mentions };
+}
+
+export function applyRedaction<M extends Message>(message: M, { rev, redacted_at }: EventOf<"redact">["data"]): M {
+  const cleared = { text: undefined, mentions: undefined, attributes: undefined, files: undefined };
+  return { ...message, ...cleared, rev: Math.max(rev, message.rev), redacted_at: redacted_at ?? message.sent_at };
+}
+
+export function applyReaction(
+  message: StoredMessage,
+  event: EventOf<"reaction">["data"],
+  me: CurrentUser,
+): StoredMessage {
+  const { key, count, user, removed = false } = event;
+  const before = message.reactions.find((reaction) => reaction.key === key);
+  const mine = user === me.user ? !removed : (before?.mine ?? false);
+  const others = message.reactions.filter((reaction) => reaction !== before);
+  if (count === 0) {
+    return { ...message, reactions: others };
+  }
+  const reaction = { key, count, mine };
+  return {
+    ...message,
+    reactions: before ? message.reactions.map((one) => (one === before ? reaction : one)) : [...others, reaction],
+  };
+}
+
+/** Counts a new reply in the message's thread. */
+export function applyReply(message: StoredMessage, reply: Message): StoredMessage {
+  const isNew = reply.seq > (message.last_reply ?? 0);
+  return isNew ? { ...message, replies: message.replies + 1, last_reply: reply.seq } : message;
+}

@@ -1,0 +1,214 @@
+import { QuorateError, isRefusal } from "../error.js";
+import {
+  type Draft,
+  type PendingMessage,
+  type RoomMessage,
+  type CurrentUser,
+  type StoredMessage,
+  keyOf,
+  toStored,
+} from "./message.js";
+import { randomId } from "../util/random.js";
+import type { Message, NewMessage, Sent } from "../types.js";
+
+/**
+ * The maximum number of messages in a room's outbox. When it is full, `add` throws until some are sent or discarded.
+ */
+const WAITING_MAX = 1000;
+
+export interface OutboxRoom {
+  me(): CurrentUser;
+  post(message: NewMessage): Promise<Sent>;
+  /** Returns the seq of the last message that the feed has delivered. */
+  lastSeq(): number;
+  changed(): void;
+}
+
+/**
+ * Sends this client's messages to a room one at a time, and holds each until the feed delivers it back. Each message
+ * has a `client_id`, so resending is safe.
+ */
+export class Outbox {
+  readonly #room: OutboxRoom;
+  readonly #resolvers = new Map<string, (message: RoomMessage) => void>();
+  #messages: readonly RoomMessage[] = [];
+  #isSending = false;
+  #isClosed = false;
+
+  constructor(room: OutboxRoom) {
+    this.#room = room;
+  }
+
+  /** Returns the outbox's messages that are not in `arrived`. */
+  excluding(arrived: readonly StoredMessage[]): readonly RoomMessage[] {
+    if (this.#messages.length === 0) {
+      return this.#messages;
+    }
+    const keys = new Set(arrived.map(({ key }) => key));
+    return this.#messages.filter(({ key }) => !keys.has(key));
+  }
+
+  /** Queues a message. Resolves when it is stored or has failed. */
+  add({ files, text = "", ...message }: Draft): Promise<RoomMessage> {
+    if (this.#messages.length >= WAITING_MAX) {
+      throw new RangeError(`${WAITING_MAX} messages are already waiting to be sent`);
+    }
+    // Throw now if the message cannot be serialized. It could never be sent, and would block all later messages.
+    JSON.stringify([text, message]);
+    const client_id = message.client_id ?? randomId();
+    const pending: PendingMessage = {
+      ...message,
+      text,
+      ...(files
+        && files.length > 0 && {
+          files: files.filter((file) => typeof file !== "string"),
+          fileIds: files.map((file) => (typeof file === "string" ? file : file.id)),
+        }),
+      client_id,
+      state: "pending",
+      key: keyOf(client_id),
+      sender: this.#room.me().user,
+      sent_at: new Date().toISOString(),
+      retry: () => {
+        this.#retry(client_id);
+      },
+      discard: () => {
+        this.#remove(client_id, "failed");
+      },
+    };
+    const settled = new Promise<RoomMessage>((resolve) => {
+      this.#resolvers.set(client_id, resolve);
+    });
+    this.#set([...this.#messages, pending]);
+    void this.send();
+    return settled;
+  }
+
+  /** Removes a message that has arrived in the feed or in a page. This may happen before the send's response. */
+  arrived(message: Message): void {
+    if (message.client_id !== undefined && message.sender_id === this.#room.me().id) {
+      this.#remove(message.client_id);
+      this.#settle(message.client_id, toStored(message, this.#room.me()));
+    }
+  }
+
+  /** Drops the sent messages up to this seq, because the feed will not deliver them. */
+  dropSent(lastSeq: number): void {
+    this.#set(this.#messages.filter((message) => message.state !== "sent" || message.seq > lastSeq));
+  }
+
+  /** Closes the outbox and fails its pending messages, so that none is sent as the next user. */
+  end(): void {
+    this.#isClosed = true;
+    const waiting = this.#messages.find((one): one is PendingMessage => one.state === "pending");
+    if (waiting) {
+      this.#failed(waiting, new QuorateError({ detail: "the room was closed before the message was sent" }));
+    }
+  }
+
+  /** Sends the pending messages in order, including those that failed because no node was reachable. */
+  async send(): Promise<void> {
+    if (this.#messages.some(failedUnreachable)) {
+      this.#set(this.#messages.map((one) => (failedUnreachable(one) ? toPending(one) : one)));
+    }
+    if (this.#isClosed) {
+      this.end();
+    }
+    if (this.#isSending) {
+      return;
+    }
+    this.#isSending = true;
+    const isPending = (message: RoomMessage) => message.state === "pending";
+    for (let next = this.#messages.find(isPending); next?.state === "pending"; next = this.#messages.find(isPending)) {
+      const { client_id } = next;
+      try {
+        const sent = this.#toStored(next, await this.#room.post(bodyOf(next)));
+        if (sent.seq > this.#room.lastSeq()) {
+          this.#replace(client_id, () => sent);
+        } else {
+          // An earlier attempt had already succeeded, and the feed will not deliver the message again.
+          this.#remove(client_id);
+        }
+        this.#settle(client_id, sent);
+      } catch (error) {
+        this.#failed(next, error instanceof QuorateError ? error : new QuorateError({ detail: String(error) }));
+      }
+    }
+    this.#isSending = false;
+  }
+
+  /**
+   * Marks the message as failed. If no node was reachable, all pending messages fail, so that none overtakes this one.
+   */
+  #failed(message: PendingMessage, error: QuorateError): void {
+    if (!this.#messages.some((one) => one.client_id === message.client_id)) {
+      return; // The feed has already delivered the message.
+    }
+    const failed = isRefusal(error)
+      ? [message]
+      : this.#messages.filter((one): one is PendingMessage => one.state === "pending");
+    for (const { client_id } of failed) {
+      this.#replace(client_id, (one) => {
+        const now: RoomMessage = one.state === "sent" ? one : { ...one, state: "failed", error };
+        this.#settle(client_id, now);
+        return now;
+      });
+    }
+  }
+
+  #retry(clientId: string): void {
+    const message = this.#messages.find((one) => one.client_id === clientId);
+    if (message?.state === "failed") {
+      if (isRefusal(message.error)) {
+        this.#set([...this.#messages.filter((one) => one !== message), toPending(message)]);
+      }
+      void this.send();
+    }
+  }
+
+  #toStored(message: PendingMessage, sent: Sent): StoredMessage {
+    const { status: _, ...known } = sent;
+    return toStored(
+      { kind: "text", ...bodyOf(message), files: message.files, ...known, sender_id: this.#room.me().id },
+      this.#room.me(),
+    );
+  }
+
+  #settle(clientId: string, message: RoomMessage): void {
+    this.#resolvers.get(clientId)?.(message);
+    this.#resolvers.delete(clientId);
+  }
+
+  #replace(clientId: string, change: (message: RoomMessage) => RoomMessage): void {
+    this.#set(this.#messages.map((one) => (one.client_id === clientId ? change(one) : one)));
+  }
+
+  #remove(clientId: string, only?: RoomMessage["state"]): void {
+    const rest = this.#messages.filter(
+      (one) => one.client_id !== clientId || (only !== undefined && one.state !== only),
+    );
+    if (rest.length < this.#messages.length) {
+      this.#set(rest);
+    }
+  }
+
+  #set(messages: readonly RoomMessage[]): void {
+    this.#messages = messages;
+    this.#room.changed();
+  }
+}
+
+function failedUnreachable(message: RoomMessage): message is PendingMessage {
+  return message.state === "failed" && !isRefusal(message.error);
+}
+
+function toPending(message: PendingMessage): PendingMessage {
+  const { error: _, ...rest } = message;
+  return { ...rest, state: "pending" };
+}
+
+/** Returns the request body, without the fields that exist only in the client. */
+function bodyOf(message: PendingMessage): NewMessage & { client_id: string } {
+  const { text, client_id, kind, reply_to, attributes, thread, mentions, fileIds } = message;
+  return { text, client_id, kind, reply_to, attributes, thread, mentions, files: fileIds };
+}

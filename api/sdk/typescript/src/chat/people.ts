@@ -1,0 +1,112 @@
+import { isRefusal } from "../error.js";
+import type { EventOf } from "../events.js";
+import type { Quorate } from "../client/quorate.js";
+import type { Presence, User } from "../types.js";
+
+/** The maximum number of cached profiles, far more than a screen shows. The least recently used are evicted. */
+const PROFILES_MAX = 5000;
+/** The maximum number of users that one request can look up. */
+const LOOKUP_MAX = 100;
+
+type Key = string | number;
+
+interface Profile {
+  /** `undefined` if the profile has not been loaded yet, or the user does not exist. */
+  readonly user: User | undefined;
+  /** Whether the profile needs to be loaded again. */
+  isStale: boolean;
+}
+
+/** Caches the profiles of the users that the app shows, and the presence of those that it watches. */
+export class People {
+  readonly #quorate: Quorate;
+  readonly #changed: () => void;
+  readonly #profiles = new Map<Key, Profile>();
+  readonly #queued = new Set<Key>();
+  readonly #presence = new Map<string, Presence>();
+
+  constructor(quorate: Quorate, changed: () => void) {
+    this.#quorate = quorate;
+    this.#changed = changed;
+  }
+
+  /** Returns a cached profile by id or current name. Missing profiles are collected and loaded in one batch. */
+  get(key: Key): User | undefined {
+    const profile = this.#profiles.get(key) ?? { user: undefined, isStale: true };
+    this.#profiles.delete(key);
+    this.#profiles.set(key, profile);
+    if (profile.isStale) {
+      profile.isStale = false;
+      if (this.#queued.size === 0) {
+        queueMicrotask(() => void this.#loadQueued());
+      }
+      this.#queued.add(key);
+    }
+    return profile.user;
+  }
+
+  presence(user: string): Presence | undefined {
+    return this.#presence.get(user);
+  }
+
+  apply(event: EventOf<"user">["data"]): void {
+    if ("all" in event) {
+      for (const profile of this.#profiles.values()) {
+        profile.isStale = true;
+      }
+    } else {
+      for (const [key, { user }] of this.#profiles) {
+        if (user?.id === event.id) {
+          this.#profiles.set(key, { user: event, isStale: false });
+        }
+      }
+    }
+    this.#changed();
+  }
+
+  applyPresence(presence: Presence): void {
+    this.#presence.set(presence.user, presence);
+    this.#changed();
+  }
+
+  /** Drops the presence of all users except these. */
+  watch(users: readonly string[]): void {
+    for (const user of this.#presence.keys()) {
+      if (!users.includes(user)) {
+        this.#presence.delete(user);
+      }
+    }
+  }
+
+  clear(): void {
+    this.#profiles.clear();
+    this.#presence.clear();
+  }
+
+  async #loadQueued(): Promise<void> {
+    const queued = [...this.#queued];
+    this.#queued.clear();
+    for (let start = 0; start < queued.length; start += LOOKUP_MAX) {
+      const keys = queued.slice(start, start + LOOKUP_MAX);
+      const name = keys.filter((key) => typeof key === "string");
+      const id = keys.filter((key) => typeof key === "number");
+      try {
+        const { users } = await this.#quorate.get("/v1/users", { query: { name, id } });
+        for (const key of keys) {
+          const user = users.find((one) => one.id === key || one.user === key);
+          this.#profiles.set(key, { user, isStale: false });
+        }
+      } catch (error) {
+        // Retry on the next use of each profile, unless the request was refused.
+        for (const key of keys) {
+          this.#profiles.set(key, { user: this.#profiles.get(key)?.user, isStale: !isRefusal(error) });
+        }
+      }
+    }
+    while (this.#profiles.size > PROFILES_MAX) {
+      const [oldest] = this.#profiles.keys();
+      this.#profiles.delete(oldest ?? "");
+    }
+    this.#changed();
+  }
+}

@@ -1,0 +1,403 @@
+import type { FeedEvent } from "../events.js";
+import type { Draft, RoomMessage, CurrentUser } from "./message.js";
+import { Outbox } from "./outbox.js";
+import type { Quorate } from "../client/quorate.js";
+import { Receipts } from "./receipts.js";
+import { type ChangeBatcher, Store, evictUnwatched } from "../util/store.js";
+import { withEdit, withMessage, withRead, withRoom } from "./summary.js";
+import { Thread } from "./thread.js";
+import { type Page, Timeline } from "./timeline.js";
+import type { Pin, Summary } from "../types.js";
+import { TypingReporter, TypingUsers } from "./typing.js";
+
+/** The parts of the `Chat` that a room needs. */
+export interface RoomContext {
+  readonly quorate: Quorate;
+  readonly changes: ChangeBatcher;
+  readonly messagesMax: number;
+  me(): CurrentUser;
+  /** Called when data shown in the room list has changed. */
+  summaryChanged(): void;
+  /** Called when the room starts loading messages. */
+  loadStarted(room: Room): void;
+}
+
+interface PageStart {
+  before?: number | undefined;
+  after?: number | undefined;
+  around?: number | undefined;
+}
+
+const PAGE = 50;
+/** The maximum number of threads that a room keeps in memory. Only threads without subscribers are evicted. */
+const THREADS_MAX = 20;
+
+/** A room that the user is in, kept up to date by the feed. */
+export class Room extends Store {
+  readonly name: string;
+  readonly #context: RoomContext;
+  readonly #timeline: Timeline;
+  readonly #outbox: Outbox;
+  readonly #typingUsers: TypingUsers;
+  readonly #typing: TypingReporter;
+  readonly #receipts: Receipts;
+  readonly #threads = new Map<number, Thread>();
+  #summary: Summary;
+  #messages: readonly RoomMessage[] | undefined;
+  #pins: readonly Pin[] | undefined;
+  #pinsRequestId = 0;
+  #peer: string | undefined;
+  #isPeerRequested = false;
+
+  /** @internal */
+  constructor(context: RoomContext, summary: Summary) {
+    super();
+    const { quorate, messagesMax } = context;
+    const path = { room: summary.room };
+    const me = () => context.me();
+    const changed = () => {
+      this.#messages = undefined;
+      context.changes.add(this);
+    };
+    this.name = summary.room;
+    this.#context = context;
+    this.#summary = summary;
+    this.#timeline = new Timeline(me, messagesMax, changed);
+    this.#outbox = new Outbox({
+      me,
+      post: (body) => quorate.post("/v1/rooms/{room}/messages", { path, body }),
+      lastSeq: () => this.#summary.last_message?.seq ?? 0,
+      changed: () => {
+        changed();
+        for (const thread of this.#threads.values()) {
+          thread.pendingChanged();
+        }
+      },
+    });
+    this.#typingUsers = new TypingUsers(changed);
+    this.#typing = new TypingReporter((typing) => quorate.put("/v1/rooms/{room}/typing", { path, body: { typing } }));
+    this.#receipts = new Receipts(quorate, summary.room, changed);
+  }
+
+  /** The room as the overview shows it, with `title`, `kind`, `role`, `last_message`, `muted` and more. */
+  get summary(): Summary {
+    return this.#summary;
+  }
+
+  get title(): string {
+    return this.#summary.title ?? this.peer ?? this.name;
+  }
+
+  /** How many messages the user has not read. */
+  get unread(): number {
+    return this.#summary.unread;
+  }
+
+  /** How many unread messages mention the user, counted up to 100. */
+  get mentions(): number {
+    return this.#summary.mentions;
+  }
+
+  /**
+   * The loaded messages, oldest first, followed by those that are still being sent. Thread replies are in
+   * `thread(seq).messages`.
+   */
+  get messages(): readonly RoomMessage[] {
+    const { messages, hasNewer } = this.#timeline;
+    this.#messages ??= [...messages, ...(hasNewer ? [] : this.#outbox.excluding(messages))].filter(
+      ({ thread }) => thread === undefined,
+    );
+    return this.#messages;
+  }
+
+  /** Whether `loadOlder()` can load more messages. */
+  get hasOlder(): boolean {
+    return this.#timeline.hasOlder;
+  }
+
+  /** Whether there are messages after the loaded ones. `loadNewer()` loads more, and `load()` jumps to the newest. */
+  get hasNewer(): boolean {
+    return this.#timeline.hasNewer;
+  }
+
+  get isLoading(): boolean {
+    return this.#timeline.isLoading;
+  }
+
+  /** The other users who are typing. */
+  get typing(): readonly string[] {
+    return this.#typingUsers.names;
+  }
+
+  /** How far each member has read, after `loadReceipts()`. */
+  get receipts(): ReadonlyMap<string, { readonly delivered: number; readonly read: number }> {
+    return this.#receipts.all;
+  }
+
+  /** The pinned messages, after `loadPins()`. */
+  get pins(): readonly Pin[] {
+    return this.#pins ?? [];
+  }
+
+  /**
+   * The other member of a direct room. The first access starts loading it, and subscribers are notified when it
+   * arrives.
+   */
+  get peer(): string | undefined {
+    if (this.#summary.kind === "direct" && !this.#isPeerRequested) {
+      this.#isPeerRequested = true;
+      void this.#findPeer();
+    }
+    return this.#peer;
+  }
+
+  /** Loads the newest messages, or the messages around the seq `around`. */
+  async load({ around }: { around?: number } = {}): Promise<void> {
+    await this.#load(`around ${around}`, "replace", { around });
+  }
+
+  async loadOlder(): Promise<void> {
+    const before = this.#timeline.messages[0]?.seq;
+    if (before !== undefined && this.hasOlder) {
+      await this.#load("older", "before", { before });
+    }
+  }
+
+  async loadNewer(): Promise<void> {
+    const after = this.#timeline.messages.at(-1)?.seq;
+    if (after !== undefined && this.hasNewer) {
+      await this.#load("newer", "after", { after });
+    }
+  }
+
+  /**
+   * Shows the message immediately, and sends it after the earlier ones. Resolves when it is stored, or with `state`
+   * "failed" when sending has failed.
+   */
+  async send(message: string | Draft): Promise<RoomMessage> {
+    this.#typing.sent();
+    const sent = this.#outbox.add(typeof message === "string" ? { text: message } : message);
+    if (this.#timeline.hasNewer) {
+      // Jump to the newest messages, so that the user sees the one they just sent.
+      this.load().catch(() => undefined);
+    }
+    return sent;
+  }
+
+  /**
+   * Reports that the user is typing. Call it on every keystroke; it sends at most one request every 3 s. Sending a
+   * message clears the indicator.
+   */
+  setTyping(isTyping = true): void {
+    this.#typing.set(isTyping);
+  }
+
+  /** Marks the messages up to `seq` as read, by default all. Sends no request if they are already marked. */
+  markRead(seq = this.#summary.last_seq): void {
+    const summary = this.#summary;
+    if (seq <= summary.read) {
+      return;
+    }
+    if (seq >= summary.last_seq) {
+      this.#setSummary({ ...summary, read: seq, unread: 0, mentions: 0 });
+    }
+    this.#receipts.markRead(seq);
+  }
+
+  async edit(seq: number, text: string): Promise<void> {
+    const path = { room: this.name, seq };
+    await this.#context.quorate.patch("/v1/rooms/{room}/messages/{seq}", { path, body: { text } });
+  }
+
+  /** Permanently removes the content of a message. */
+  async redact(seq: number): Promise<void> {
+    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}", { path: { room: this.name, seq } });
+  }
+
+  /** Adds a reaction. `key` is an emoji or a short word. */
+  async react(seq: number, key: string): Promise<void> {
+    const path = { room: this.name, seq, key };
+    await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
+  }
+
+  async unreact(seq: number, key: string): Promise<void> {
+    const path = { room: this.name, seq, key };
+    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/reactions/{key}", { path });
+  }
+
+  async pin(seq: number): Promise<void> {
+    await this.#context.quorate.put("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
+  }
+
+  async unpin(seq: number): Promise<void> {
+    await this.#context.quorate.delete("/v1/rooms/{room}/messages/{seq}/pin", { path: { room: this.name, seq } });
+  }
+
+  async loadPins(): Promise<void> {
+    this.#pinsRequestId += 1;
+    const requestId = this.#pinsRequestId;
+    const { pins } = await this.#context.quorate.get("/v1/rooms/{room}/pins", { path: { room: this.name } });
+    // Ignore the response if a newer request has been sent.
+    if (requestId === this.#pinsRequestId) {
+      this.#pins = pins;
+      this.#context.changes.add(this);
+    }
+  }
+
+  loadReceipts(): Promise<void> {
+    return this.#receipts.load();
+  }
+
+  /** Turns this room's notifications off, or back on with `false`. */
+  async mute(muted = true): Promise<void> {
+    await this.#context.quorate.put("/v1/rooms/{room}/settings", { path: { room: this.name }, body: { muted } });
+  }
+
+  async leave(): Promise<void> {
+    const path = { room: this.name, user: this.#context.me().user };
+    await this.#context.quorate.delete("/v1/rooms/{room}/members/{user}", { path });
+  }
+
+  /** Returns the thread of replies to the message with this seq. */
+  thread(seq: number): Thread {
+    const thread = this.#threads.get(seq) ?? new Thread(this.#context, this.name, this.#outbox, seq);
+    this.#threads.delete(seq);
+    this.#threads.set(seq, thread);
+    evictUnwatched(this.#threads, THREADS_MAX);
+    return thread;
+  }
+
+  /** @internal */
+  get hasMessages(): boolean {
+    return this.#timeline.isLoaded;
+  }
+
+  /** @internal */
+  unloadMessages(): void {
+    this.#timeline.unload();
+    evictUnwatched(this.#threads, 0);
+  }
+
+  /** @internal Resends unsent messages and receipts after the feed has connected. */
+  connected(): void {
+    void this.#outbox.send();
+    void this.#receipts.flush();
+  }
+
+  /** @internal Applies a new overview's summary and reloads the room's data, because the feed has missed events. */
+  async reload(summary: Summary): Promise<void> {
+    this.#setSummary(summary);
+    this.#outbox.dropSent(summary.last_seq);
+    const reloads: Promise<void>[] = [...this.#threads.values()]
+      .filter((thread) => thread.isLoaded)
+      .map((thread) => thread.load());
+    if (this.hasMessages) {
+      this.#timeline.detach();
+      reloads.push(this.load());
+    }
+    if (this.#pins) {
+      reloads.push(this.loadPins());
+    }
+    if (this.#receipts.isLoaded) {
+      reloads.push(this.loadReceipts());
+    }
+    await Promise.allSettled(reloads);
+  }
+
+  /** @internal Applies a summary unless it is older than the current one. It may be ahead of the feed. */
+  refresh(summary: Summary): void {
+    if (summary.last_seq >= this.#summary.last_seq) {
+      this.#setSummary(summary);
+    }
+  }
+
+  /** @internal Stops the room's activity, because the user has left it or the chat was closed. */
+  end(): void {
+    this.#outbox.end();
+    this.#receipts.end();
+    this.#typingUsers.clear();
+  }
+
+  /** @internal Applies a feed event for this room. */
+  apply(event: FeedEvent): void {
+    const me = this.#context.me();
+    switch (event.event) {
+      case "message":
+        this.#timeline.apply(event);
+        this.#outbox.arrived(event.data);
+        this.#typingUsers.set(event.data.sender, false);
+        this.#receipts.sent(event.data);
+        this.#setSummary(withMessage(this.#summary, event.data, me));
+        break;
+      case "edit":
+      case "redact":
+        this.#timeline.apply(event);
+        this.#setSummary(withEdit(this.#summary, event));
+        break;
+      case "reaction":
+        this.#timeline.apply(event);
+        break;
+      case "pin":
+        if (this.#pinsRequestId > 0) {
+          this.loadPins().catch(() => undefined);
+        }
+        break;
+      case "room":
+        this.#setSummary(withRoom(this.#summary, event.data));
+        break;
+      case "member":
+        if (event.data.user === me.user && event.data.role) {
+          this.#setSummary({ ...this.#summary, role: event.data.role });
+        }
+        break;
+      case "read":
+        if (!this.#receipts.isOutdated(event.data)) {
+          this.#setSummary(withRead(this.#summary, event.data));
+        }
+        break;
+      case "receipt":
+        this.#receipts.apply(event.data);
+        break;
+      case "typing":
+        if (event.data.user !== me.user) {
+          this.#typingUsers.set(event.data.user, event.data.typing);
+        }
+    }
+    for (const thread of this.#threads.values()) {
+      thread.apply(event);
+    }
+  }
+
+  async #load(pageKey: string, join: "replace" | "before" | "after", start: PageStart): Promise<void> {
+    this.#context.loadStarted(this);
+    await this.#timeline.load(pageKey, join, async (): Promise<Page> => {
+      const { messages, more_before, more_after } = await this.#context.quorate.get("/v1/rooms/{room}/messages", {
+        path: { room: this.name },
+        query: { ...start, limit: PAGE, with: "reactions,replies" },
+      });
+      return { messages, hasOlder: more_before, hasNewer: more_after };
+    });
+    for (const message of this.#timeline.messages) {
+      this.#outbox.arrived(message);
+    }
+  }
+
+  async #findPeer(): Promise<void> {
+    try {
+      const path = { room: this.name };
+      const { members } = await this.#context.quorate.get("/v1/rooms/{room}/members", { path });
+      this.#peer = members.find(({ user }) => user !== this.#context.me().user)?.user;
+      this.#setSummary({ ...this.#summary });
+    } catch {
+      this.#isPeerRequested = false;
+    }
+  }
+
+  #setSummary(summary: Summary): void {
+    if (summary !== this.#summary) {
+      this.#summary = summary;
+      this.#context.changes.add(this);
+      this.#context.summaryChanged();
+    }
+  }
+}

@@ -1,0 +1,256 @@
+import type { FeedEvent } from "../events.js";
+import { isRefusal } from "../error.js";
+import type { CurrentUser } from "./message.js";
+import type { Quorate } from "../client/quorate.js";
+import { Room, type RoomContext } from "./room.js";
+import { type ChangeBatcher, evictUnwatched } from "../util/store.js";
+import type { Summary } from "../types.js";
+
+export interface RoomsContext {
+  readonly quorate: Quorate;
+  readonly changes: ChangeBatcher;
+  readonly roomsMax: number;
+  readonly loadedRoomsMax: number;
+  readonly messagesMax: number;
+  me(): CurrentUser;
+  /** Called when the room list, or data shown in it, has changed. */
+  changed(): void;
+}
+
+/** Unread totals. `rooms` and `unread` exclude muted rooms; `mentions` includes them. */
+export interface Unread {
+  readonly rooms: number;
+  readonly unread: number;
+  readonly mentions: number;
+}
+
+/** The maximum number of events buffered while a room is loading. On overflow, the room is loaded again. */
+const BUFFERED_EVENTS_MAX = 1000;
+
+/** The user's rooms, most recently active first. */
+export class Rooms {
+  readonly #context: RoomsContext;
+  readonly #roomContext: RoomContext;
+  /** The rooms in insertion order, least recently active first. */
+  readonly #rooms = new Map<string, Room>();
+  /** The rooms with messages in memory, least recently loaded first. */
+  readonly #loaded = new Map<string, Room>();
+  /** The rooms that are being loaded, each with the feed events buffered in the meantime. */
+  readonly #requests = new Map<string, { promise: Promise<Room>; events: FeedEvent[] }>();
+  #list: readonly Room[] | undefined;
+  #unread: Unread | undefined;
+
+  constructor(context: RoomsContext) {
+    this.#context = context;
+    this.#roomContext = {
+      quorate: context.quorate,
+      changes: context.changes,
+      messagesMax: context.messagesMax,
+      me: () => context.me(),
+      summaryChanged: () => {
+        this.#changed();
+      },
+      loadStarted: (room) => {
+        this.#loadStarted(room);
+      },
+    };
+  }
+
+  get list(): readonly Room[] {
+    this.#list ??= [...this.#rooms.values()].reverse();
+    return this.#list;
+  }
+
+  get unread(): Unread {
+    this.#unread ??= this.list.reduce(
+      ({ rooms, unread, mentions }, room) => {
+        const counts = room.unread > 0 && !room.summary.muted;
+        return {
+          rooms: rooms + (counts ? 1 : 0),
+          unread: unread + (counts ? room.unread : 0),
+          mentions: mentions + room.mentions,
+        };
+      },
+      { rooms: 0, unread: 0, mentions: 0 },
+    );
+    return this.#unread;
+  }
+
+  get(name: string): Room | undefined {
+    return this.#rooms.get(name);
+  }
+
+  /** Returns the room, and loads it if it is not in memory. Rejects if the user is not a member. */
+  async find(name: string): Promise<Room> {
+    return this.#rooms.get(name) ?? this.#request(name);
+  }
+
+  /** Replaces the rooms with those of a new overview, most active first. Existing `Room` objects reload their data. */
+  reload(summaries: readonly Summary[]): void {
+    const before = new Map(this.#rooms);
+    const listed = new Set(summaries.map(({ room }) => room));
+    this.#rooms.clear();
+    this.#requests.clear();
+    for (const room of before.values()) {
+      if (listed.has(room.name)) {
+        continue;
+      }
+      if (room.isWatched) {
+        // The overview may have missed the room, because it is too inactive or moved between two pages.
+        this.#rooms.set(room.name, room);
+        void this.#reloadUnlisted(room);
+      } else {
+        room.end();
+      }
+    }
+    for (const summary of [...summaries].reverse()) {
+      const room = before.get(summary.room);
+      if (room?.summary.id === summary.id) {
+        this.#rooms.set(room.name, room);
+        void room.reload(summary);
+      } else {
+        room?.end();
+        this.#rooms.set(summary.room, new Room(this.#roomContext, summary));
+      }
+    }
+    this.#changed();
+  }
+
+  /** Applies a feed event to its room. */
+  apply(event: FeedEvent): void {
+    if (!("room" in event.data)) {
+      return;
+    }
+    const { room: name } = event.data;
+    const pending = this.#requests.get(name);
+    const room = this.#rooms.get(name);
+    if (event.event === "left") {
+      this.#requests.delete(name);
+      this.#remove(name);
+    } else if (pending) {
+      pending.events.push(event);
+      if (pending.events.length > BUFFERED_EVENTS_MAX) {
+        this.#requests.delete(name);
+      }
+    } else if (event.event === "member" && event.data.summary) {
+      this.#add(event.data.summary);
+    } else if (room) {
+      room.apply(event);
+      if (event.event === "message") {
+        this.#rooms.delete(name);
+        this.#rooms.set(name, room);
+        this.#changed();
+      }
+    } else if (event.event === "message") {
+      // The room was too inactive to stay in memory. Load it; the response already reflects this message.
+      this.#request(name).catch(() => undefined);
+    }
+  }
+
+  connected(): void {
+    for (const room of this.#rooms.values()) {
+      room.connected();
+    }
+  }
+
+  clear(): void {
+    for (const name of [...this.#rooms.keys()]) {
+      this.#remove(name);
+    }
+    this.#requests.clear();
+  }
+
+  #request(name: string): Promise<Room> {
+    const pending = this.#requests.get(name);
+    if (pending) {
+      return pending.promise;
+    }
+    const events: FeedEvent[] = [];
+    const promise = this.#fetchRoom(name, events);
+    this.#requests.set(name, { promise, events });
+    return promise;
+  }
+
+  async #fetchRoom(name: string, events: readonly FeedEvent[]): Promise<Room> {
+    const isCurrent = () => this.#requests.get(name)?.events === events;
+    try {
+      const summary = await this.#fetchSummary(name);
+      if (!isCurrent()) {
+        // The request is obsolete: the user has left the room, or a new overview has been loaded.
+        return await this.find(name);
+      }
+      this.#requests.delete(name);
+      return this.#context.changes.batch(() => {
+        const room = this.#add(summary);
+        for (const event of events) {
+          this.apply(event);
+        }
+        return room;
+      });
+    } catch (error) {
+      if (isCurrent()) {
+        this.#requests.delete(name);
+      }
+      throw error;
+    }
+  }
+
+  async #fetchSummary(name: string): Promise<Summary> {
+    const { rooms } = await this.#context.quorate.get("/v1/overview", { query: { room: name } });
+    const [summary] = rooms;
+    if (!summary) {
+      throw new TypeError(`the overview of room ${JSON.stringify(name)} is empty`);
+    }
+    return summary;
+  }
+
+  async #reloadUnlisted(room: Room): Promise<void> {
+    try {
+      await room.reload(await this.#fetchSummary(room.name));
+    } catch (error) {
+      if (isRefusal(error)) {
+        this.#remove(room.name);
+      }
+    }
+  }
+
+  #add(summary: Summary): Room {
+    let room = this.#rooms.get(summary.room);
+    if (room?.summary.id === summary.id) {
+      room.refresh(summary);
+    } else {
+      room?.end();
+      room = new Room(this.#roomContext, summary);
+    }
+    this.#rooms.delete(room.name);
+    this.#rooms.set(room.name, room);
+    evictUnwatched(this.#rooms, this.#context.roomsMax);
+    this.#changed();
+    return room;
+  }
+
+  #remove(name: string): void {
+    this.#rooms.get(name)?.end();
+    this.#rooms.delete(name);
+    this.#loaded.delete(name);
+    this.#changed();
+  }
+
+  #loadStarted(room: Room): void {
+    this.#loaded.delete(room.name);
+    this.#loaded.set(room.name, room);
+    const before = [...this.#loaded.values()];
+    evictUnwatched(this.#loaded, this.#context.loadedRoomsMax);
+    for (const old of before) {
+      if (!this.#loaded.has(old.name)) {
+        old.unloadMessages();
+      }
+    }
+  }
+
+  #changed(): void {
+    this.#list = undefined;
+    this.#unread = undefined;
+    this.#context.changed();
+  }
+}

@@ -1,0 +1,73 @@
+import type { ResponseOf, CallOptions } from "./calls.js";
+import type { Quorate } from "./quorate.js";
+
+export type NotificationRules = ResponseOf<"get", "/v1/me/notifications">;
+export type Device = ResponseOf<"get", "/v1/me/devices">["devices"][number];
+
+/** The notification that a service worker or a webhook receives. */
+export interface PushMessage {
+  readonly id: string;
+  /** The recipient. */
+  readonly user: string;
+  readonly room: string;
+  readonly title?: string;
+  readonly seq: number;
+  readonly thread?: number;
+  readonly sender: string;
+  /** The beginning of the text. */
+  readonly text: string;
+  readonly reason: "mention" | "direct" | "message";
+}
+
+/** The result of `toJSON()` on a browser's `PushSubscription`. */
+export interface WebPush {
+  endpoint?: string;
+  keys?: Record<string, string>;
+}
+
+/** The user's push rules and devices. Nodes send notifications only while the user has no open feed. */
+export class Notifications {
+  readonly #quorate: Quorate;
+
+  /** @internal */
+  constructor(quorate: Quorate) {
+    this.#quorate = quorate;
+  }
+
+  rules(): Promise<NotificationRules> {
+    return this.#quorate.get("/v1/me/notifications");
+  }
+
+  /** Replaces the rules, for all devices. */
+  async setRules(rules: NotificationRules): Promise<void> {
+    await this.#quorate.put("/v1/me/notifications", { body: rules });
+  }
+
+  /** Returns the `applicationServerKey` for `pushManager.subscribe()`. */
+  async publicKey(): Promise<string> {
+    return (await this.#quorate.get("/v1/push/key")).public_key;
+  }
+
+  async devices(): Promise<readonly Device[]> {
+    return (await this.#quorate.get("/v1/me/devices")).devices;
+  }
+
+  /**
+   * Registers a webhook or a browser for notifications. `device` is any name; an existing device with it is replaced.
+   */
+  async setDevice(device: string, target: { url: string } | WebPush): Promise<void> {
+    const body = "url" in target ? { url: target.url } : { web_push: subscriptionOf(target) };
+    await this.#quorate.put("/v1/me/devices/{device}/push", { path: { device }, body });
+  }
+
+  async removeDevice(device: string, options: CallOptions = {}): Promise<void> {
+    await this.#quorate.delete("/v1/me/devices/{device}/push", { ...options, path: { device } });
+  }
+}
+
+function subscriptionOf({ endpoint, keys: { p256dh, auth } = {} }: WebPush) {
+  if (endpoint === undefined || p256dh === undefined || auth === undefined) {
+    throw new TypeError("a device needs { url }, or what toJSON() of a PushSubscription gives");
+  }
+  return { endpoint, keys: { p256dh, auth } };
+}

@@ -1,0 +1,30 @@
+import type { ResponseOf } from "./calls.js";
+import type { Quorate } from "./quorate.js";
+
+export interface SearchOptions {
+  room?: string;
+  sender?: string;
+  /** A `Date` or an RFC 3339 timestamp. */
+  before?: Date | string;
+  after?: Date | string;
+  order?: "best" | "newest";
+  limit?: number;
+  /** The `next_cursor` of the previous page. Use it with the same words and options. */
+  cursor?: string;
+  signal?: AbortSignal;
+}
+
+/**
+ * A page of results. If `complete` is false, the node is still indexing or ran out of time, and results may be missing.
+ */
+export type SearchPage = ResponseOf<"get", "/v1/search">;
+export type SearchResult = SearchPage["results"][number];
+
+export async function search(quorate: Quorate, q: string, options: SearchOptions): Promise<SearchPage> {
+  const { before, after, signal, ...rest } = options;
+  return quorate.get("/v1/search", { query: { ...rest, q, before: timeOf(before), after: timeOf(after) }, signal });
+}
+
+function timeOf(time: Date | string | undefined): string | undefined {
+  return time instanceof Date ? time.toISOString() : time;
+}

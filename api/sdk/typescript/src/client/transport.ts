@@ -1,0 +1,280 @@
+import { QuorateError } from "../error.js";
+import { type Node, type Nodes, backoffMs } from "./nodes.js";
+import type { Problem } from "../types.js";
+import { sleep } from "../util/time.js";
+import type { Transfer } from "./transfer.js";
+
+/** The node's time-out is this much shorter than the client's, so that the node's own time-out error arrives first. */
+const GRACE_MS = 500;
+/** The largest `Request-Timeout-Ms` that nodes accept. */
+const REQUEST_TIMEOUT_MAX_MS = 60_000;
+/** Statuses that nodes send before looking up the idempotency key. They say nothing about an earlier attempt. */
+const CHECKED_BEFORE_THE_KEY = [400, 401, 405, 413, 415];
+/** Errors specific to one node. Their `Retry-After` is ignored, because it is longer than a failover takes. */
+const NODE_SPECIFIC_CODES: readonly string[] = ["no_leader", "not_ready", "shutting_down"];
+/** The number of attempts whose transfer time extends the deadline. Later attempts count against the deadline. */
+const TRANSFERS_MAX = 5;
+
+/** One logical request. Every attempt sends the same data, so it must be safe to repeat. */
+export interface Request {
+  readonly method: string;
+  /** The encoded path, including the query. */
+  readonly path: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: string | undefined;
+  /** If true, the request is not safe to repeat, and is not retried after an attempt that may have been applied. */
+  readonly isOnce?: boolean;
+  /** Set for a file upload or download. */
+  readonly transfer?: Transfer;
+}
+
+export interface Timeouts {
+  /** The time limit for the call, including all attempts and pauses. */
+  readonly deadlineMs: number;
+  /** The time limit for one attempt. */
+  readonly attemptMs: number;
+  /** The request's `wait_ms`. Each attempt may take this much longer. */
+  readonly waitMs?: number;
+  /** An upper limit for one attempt, including `GRACE_MS`. */
+  readonly attemptMaxMs?: number;
+}
+
+export interface Stream {
+  readonly chunks: ReadableStreamDefaultReader<Uint8Array>;
+  close(): void;
+  /** Reports that the stream broke, so that the next one opens on another node if there is one. */
+  lost(): void;
+}
+
+/** A failed attempt that should be retried. */
+interface Retry {
+  readonly problem: Pick<Problem, "detail"> & Partial<Problem>;
+  readonly retryAfterMs: number;
+  /** Whether the attempt may have been applied. */
+  readonly uncertain: boolean;
+}
+
+/** Sends a request to one node after another until it succeeds, is refused, or reaches its deadline. */
+export class Transport {
+  readonly #nodes: Nodes;
+  readonly #random: () => number;
+
+  constructor(nodes: Nodes, random: () => number) {
+    this.#nodes = nodes;
+    this.#random = random;
+  }
+
+  /** Sends the request, and returns the response's headers and its whole body as text. */
+  async call(request: Request, timeouts: Timeouts, signal?: AbortSignal): Promise<{ headers: Headers; text: string }> {
+    return this.#perform(request, timeouts, signal, async (response) => ({
+      headers: response.headers,
+      text: await response.text(),
+    }));
+  }
+
+  /** Like `call`, but returns the body as a `Blob`. */
+  async blob(request: Request, timeouts: Timeouts, signal?: AbortSignal): Promise<Blob> {
+    return this.#perform(request, timeouts, signal, (response) => response.blob());
+  }
+
+  /** Opens a streaming response. The time limits apply only until its headers arrive. */
+  async open(request: Request, timeouts: Timeouts, signal: AbortSignal): Promise<Stream> {
+    return this.#perform(request, timeouts, signal, (response, abort, node) => {
+      if (!response.body) {
+        throw new TypeError("this runtime cannot read the body of an answer as a stream");
+      }
+      signal.addEventListener("abort", abort, { once: true });
+      const close = () => {
+        signal.removeEventListener("abort", abort);
+        abort();
+      };
+      const lost = () => {
+        this.#nodes.failed(node, performance.now(), 0, this.#random());
+      };
+      return { chunks: response.body.getReader(), close, lost };
+    });
+  }
+
+  async #perform<T>(
+    request: Request,
+    { deadlineMs, attemptMs, waitMs: pollMs = 0, attemptMaxMs = Infinity }: Timeouts,
+    signal: AbortSignal | undefined,
+    read: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
+  ): Promise<T> {
+    let deadline = performance.now() + deadlineMs;
+    let transfers = 0;
+    let uncertain = false;
+    let throttled = 0;
+    let pauseMs = 0;
+    let last: Retry["problem"] = { detail: "" };
+    for (;;) {
+      signal?.throwIfAborted();
+      const { node, waitMs } = this.#nodes.choose(performance.now());
+      const leftMs = deadline - performance.now();
+      pauseMs = Math.max(pauseMs, waitMs);
+      if (pauseMs >= leftMs) {
+        throw new QuorateError({
+          ...last,
+          detail: `no answer within ${deadlineMs / 1000} s: ${last.detail}`,
+          outcome: uncertain ? "unknown" : "not_applied",
+        });
+      }
+      if (pauseMs > 0) {
+        await sleep(pauseMs, signal);
+        pauseMs = 0;
+        // Choose again, because other requests may have found a working node during the pause.
+        continue;
+      }
+      const responseMs = Math.min(attemptMs + GRACE_MS, attemptMaxMs, leftMs);
+      const budgetMs = Math.min(responseMs + pollMs, leftMs);
+      // This excludes `wait_ms`, which the node adds itself.
+      const nodeMs = nodeTimeMs(responseMs);
+      const began = performance.now();
+      let movedAt = began;
+      const outcome = await this.#attempt(node, request, budgetMs, nodeMs, signal, read, () => {
+        movedAt = performance.now();
+      });
+      if (movedAt > began && transfers++ < TRANSFERS_MAX) {
+        deadline += movedAt - began;
+      }
+      if ("result" in outcome) {
+        this.#nodes.succeeded(node);
+        return outcome.result;
+      }
+      if ("refused" in outcome) {
+        this.#nodes.succeeded(node);
+        throw refusalError(request, outcome.refused, uncertain);
+      }
+      const { problem, retryAfterMs } = outcome.retry;
+      uncertain ||= outcome.retry.uncertain;
+      // Prefer an error from a running node to a connection error, because it is more informative.
+      if (problem.code !== undefined || last.code === undefined) {
+        last = { ...problem, detail: `${node.url}: ${problem.detail}` };
+      }
+      if (uncertain && request.isOnce) {
+        throw new QuorateError({ ...last, outcome: "unknown" });
+      }
+      if (problem.code === "rate_limited") {
+        // The rate limit applies to the caller, so pause instead of switching nodes.
+        pauseMs = Math.max(retryAfterMs, backoffMs(throttled++, this.#random()));
+      } else {
+        this.#nodes.failed(node, performance.now(), retryAfterMs, this.#random());
+      }
+    }
+  }
+
+  async #attempt<T>(
+    node: Node,
+    request: Request,
+    budgetMs: number,
+    nodeMs: number,
+    signal: AbortSignal | undefined,
+    read: (response: Response, abort: () => void, node: Node) => T | Promise<T>,
+    moved: () => void,
+  ): Promise<{ result: T } | { refused: Problem } | { retry: Retry }> {
+    const isWrite = request.method !== "GET";
+    const abort = new AbortController();
+    const stop = () => {
+      abort.abort();
+    };
+    signal?.addEventListener("abort", stop, { once: true });
+    let timer = setTimeout(stop, budgetMs);
+    const restartTimer = () => {
+      if (!abort.signal.aborted) {
+        clearTimeout(timer);
+        timer = setTimeout(stop, budgetMs);
+        moved();
+      }
+    };
+    try {
+      const url = node.url + request.path;
+      const attempt = {
+        method: request.method,
+        headers: { ...request.headers, "request-timeout-ms": String(nodeMs) },
+        body: request.body ?? null,
+        cache: "no-store",
+        credentials: "omit",
+        signal: abort.signal,
+      } as const;
+      const response = await (request.transfer ? request.transfer(url, attempt, restartTimer) : fetch(url, attempt));
+      if (response.ok) {
+        return { result: await read(response, stop, node) };
+      }
+      const problem = await problemOf(response);
+      const { status } = response;
+      // 507 (disk full) needs an operator, so retrying does not help.
+      if ((status < 500 && status !== 408 && status !== 429) || status === 507) {
+        return { refused: problem };
+      }
+      const retryAfterMs = NODE_SPECIFIC_CODES.includes(problem.code) ? 0 : retryAfter(response.headers);
+      return { retry: { problem, retryAfterMs, uncertain: isWrite && problem.outcome !== "not_applied" } };
+    } catch (error) {
+      signal?.throwIfAborted();
+      const detail = abort.signal.aborted ? `no answer within ${Math.round(budgetMs)} ms` : describe(error);
+      return { retry: { problem: { detail }, retryAfterMs: 0, uncertain: isWrite && !wasNeverConnected(error) } };
+    } finally {
+      if (request.transfer) {
+        // Abort the transfer, because a refusal may arrive before the whole file is sent.
+        stop();
+      }
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", stop);
+    }
+  }
+}
+
+function nodeTimeMs(budgetMs: number): number {
+  // If little time is left, the node gets half of it.
+  const ms = Math.max(budgetMs - GRACE_MS, budgetMs / 2, 1);
+  return Math.min(Math.ceil(ms), REQUEST_TIMEOUT_MAX_MS);
+}
+
+/**
+ * Builds the error for a refusal. If an earlier attempt may have been applied, the outcome is `unknown`, unless the
+ * node has checked the idempotency key.
+ */
+function refusalError(request: Request, problem: Problem, uncertain: boolean): QuorateError {
+  const isKeyed = "idempotency-key" in request.headers;
+  const isUnknown = uncertain && !(isKeyed && !CHECKED_BEFORE_THE_KEY.includes(problem.status));
+  return new QuorateError(isUnknown ? { ...problem, outcome: "unknown" } : problem);
+}
+
+/** Parses the problem document, or builds one if there is none, as in a response from a proxy. */
+async function problemOf(response: Response): Promise<Problem> {
+  const text = await response.text();
+  try {
+    const problem = JSON.parse(text) as Partial<Problem> | null;
+    if (typeof problem?.code === "string") {
+      return problem as Problem;
+    }
+  } catch {
+    // The body is not JSON. Build a problem document below.
+  }
+  const isRefused = response.status < 500;
+  return {
+    type: "about:blank",
+    title: response.statusText,
+    status: response.status,
+    detail: `HTTP status ${response.status}: ${text.slice(0, 200).trim()}`,
+    code: isRefused ? "bad_request" : "internal",
+    request_id: "",
+    retryable: !isRefused,
+    outcome: isRefused ? "not_applied" : "unknown",
+  };
+}
+
+function retryAfter(headers: Headers): number {
+  const seconds = Number(headers.get("retry-after") ?? 0);
+  return Number.isFinite(seconds) ? seconds * 1000 : 0;
+}
+
+/** Returns whether the connection was refused. Only Node reports this; browsers hide the cause. */
+function wasNeverConnected(error: unknown): boolean {
+  const cause = error instanceof Error ? (error.cause as { code?: unknown } | undefined) : undefined;
+  return cause?.code === "ECONNREFUSED";
+}
+
+function describe(error: unknown): string {
+  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
+  return cause instanceof Error ? `${cause.name} ${cause.message}`.trim() : String(cause);
+}

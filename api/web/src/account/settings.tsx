@@ -1,0 +1,94 @@
+import type { TargetedSubmitEvent, VNode } from "preact";
+import { chat, nameOf } from "../chat.js";
+import { Dialog, close, open } from "../ui/dialog.js";
+import { AvatarPicker } from "../files/avatar-picker.js";
+import { runAction } from "../ui/notices.js";
+import { NotificationSettings } from "../push/settings.js";
+import { navigate } from "../routing/route.js";
+import { tabStore } from "../storage.js";
+import { fieldValue } from "../ui/text-field.js";
+import { language, languages, setLanguage, t } from "../texts.js";
+
+export function LanguagePicker(): VNode {
+  return (
+    <label class="language">
+      {t.languageLabel}
+      <select
+        value={language.value}
+        onChange={({ currentTarget }) => {
+          setLanguage(currentTarget.value);
+        }}
+      >
+        {Object.entries(languages).map(([code, texts]) => (
+          <option key={code} value={code} lang={code}>
+            {texts.language}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+export function Settings(): VNode {
+  const { me } = chat;
+  const user = me?.user ?? "";
+  const save = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
+    event.preventDefault();
+    const display_name = fieldValue(event.currentTarget, "name").trim();
+    if (await runAction(() => chat.quorate.patch("/v1/users/{user}", { path: { user }, body: { display_name } }))) {
+      close();
+    }
+  };
+  return (
+    <Dialog title={t.settings}>
+      <AvatarPicker />
+      <form class="beside" onSubmit={(event) => void save(event)}>
+        <label>
+          {t.displayName}
+          <input name="name" defaultValue={nameOf(me?.id, user)} maxLength={60} required autocomplete="nickname" />
+        </label>
+        <button type="submit">{t.save}</button>
+      </form>
+      <LanguagePicker />
+      <button
+        type="button"
+        onClick={() => {
+          open(<NotificationSettings />);
+        }}
+      >
+        {t.notifications}
+      </button>
+      <div class="choices">
+        <button
+          type="button"
+          onClick={() => {
+            close();
+            tabStore?.clear();
+            // Hide from the next user which room was open.
+            navigate({ page: "home" });
+            void runAction(() => chat.signOut());
+          }}
+        >
+          {t.signOut}
+        </button>
+      </div>
+    </Dialog>
+  );
+}
+
+export function Help(): VNode {
+  return (
+    <Dialog title={t.help}>
+      <dl class="shortcuts">
+        {t.shortcuts.map(([keys, action]) => (
+          <div key={keys}>
+            <dt>
+              <kbd>{keys}</kbd>
+            </dt>
+            <dd>{action}</dd>
+          </div>
+        ))}
+      </dl>
+    </Dialog>
+  );
+}

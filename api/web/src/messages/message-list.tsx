@@ -1,0 +1,291 @@
+import type { Room, RoomMessage, Thread } from "@quorate/client";
+import type { VNode } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { updateTabStop, moveFocus } from "../ui/list-navigation.js";
+import { chat, canModerate, nameOf } from "../chat.js";
+import { Icon } from "../ui/icons.js";
+import { Message } from "./message.js";
+import { showNotice } from "../ui/notices.js";
+import { rowsOf } from "./rows.js";
+import { t } from "../texts.js";
+
+/** More messages are loaded when the view is within this many pixels of either end. */
+const PRELOAD_PX = 800;
+/** Within this many pixels of the bottom, the newest message counts as seen. */
+const NEAR_END_PX = 40;
+/** With more unread messages than this, the conversation loads around the last read message instead of the newest. */
+const UNREAD_MAX = 40;
+/** Nodes send no read receipts for rooms with more members than this. */
+const READERS_MAX = 100;
+
+/** The scroll anchor: the bottom of the list, or a message that keeps its offset when others are added. */
+type ScrollAnchor = "end" | { readonly key: string; readonly top: number };
+
+interface Properties {
+  room: Room;
+  /** If set, the thread's replies are shown instead of the room's messages. */
+  thread?: Thread;
+  /** The seq of the message to scroll to, instead of the first unread one. */
+  at: number | undefined;
+  editing: number | undefined;
+  setEditing: (seq: number | undefined) => void;
+}
+
+/** The messages of a room or thread, with infinite scrolling in both directions that keeps the scroll position. */
+export function Messages({ room, thread, at, editing, setEditing }: Properties): VNode {
+  const box = useRef<HTMLDivElement>(null);
+  const list = useRef<HTMLOListElement>(null);
+  const anchor = useRef<ScrollAnchor>("end");
+  const lastOwn = useRef<string | undefined>(undefined);
+  const [isAnchored, setIsAnchored] = useState(false);
+  const [isScrolledUp, setIsScrolledUp] = useState(false);
+  const [hasLoaded, setHasLoaded] = useState(false);
+  const [hasFailed, setHasFailed] = useState(false);
+  /** The seq after which the "New" divider is shown. */
+  const [readTo, setReadTo] = useState(thread || room.unread === 0 ? undefined : room.summary.read);
+  /** The last `at` whose surrounding messages were loaded. `shownAt` is the last `at` that was scrolled to. */
+  const [loadedAt, setLoadedAt] = useState<number | undefined>(undefined);
+  const shownAt = useRef<number | undefined>(undefined);
+  const isJumpPending = () => at !== undefined && shownAt.current !== at;
+  const hadRead = useRef(room.unread === 0);
+
+  const { messages, hasNewer, isLoading } = thread ?? room;
+  const hasOlder = !thread && room.hasOlder;
+  const isOnline = chat.status === "online";
+  const me = chat.me?.id ?? -1;
+
+  const load = (work: () => Promise<void>) => {
+    setHasFailed(false);
+    work().then(
+      () => {
+        setHasLoaded(true);
+      },
+      () => {
+        setHasFailed(true);
+      },
+    );
+  };
+  const loadFirst = () => {
+    if (at !== undefined && isJumpPending()) {
+      load(async () => {
+        await loadAround(at, room, thread);
+        setLoadedAt(at);
+      });
+    } else if (thread) {
+      load(() => thread.load());
+    } else if (!messages.some(({ state }) => state === "sent") || (hasNewer && !isAnchored)) {
+      // Load if there are no messages, or if the last visit left only old ones in memory.
+      const around = Math.max(room.summary.read, 1);
+      load(async () => {
+        await room.load(room.unread > UNREAD_MAX ? { around } : {});
+        setIsAnchored(false);
+      });
+    }
+    if (!thread && room.summary.member_count <= READERS_MAX) {
+      room.loadReceipts().catch(() => undefined);
+    }
+  };
+  useEffect(() => {
+    shownAt.current = undefined;
+    setLoadedAt(undefined);
+    loadFirst();
+  }, [room, thread, at]);
+
+  /** Updates the scroll anchor, loads more messages near either end, and marks the visible messages as read. */
+  const updateView = () => {
+    const [outer, items] = [box.current, list.current?.children];
+    if (!outer || !items || !isAnchored || isJumpPending()) {
+      return;
+    }
+    const { scrollTop, clientHeight, scrollHeight } = outer;
+    const below = scrollHeight - scrollTop - clientHeight;
+    const isAtEnd = below < NEAR_END_PX && !hasNewer;
+    const inView = [...items].filter(
+      (item): item is HTMLElement =>
+        item instanceof HTMLElement
+        && item.offsetTop + item.offsetHeight > scrollTop
+        && item.offsetTop < scrollTop + clientHeight,
+    );
+    const [first] = inView;
+    anchor.current = isAtEnd || !first ? "end" : { key: first.dataset.key ?? "", top: first.offsetTop - scrollTop };
+    setIsScrolledUp(!isAtEnd);
+    if (!isLoading && !hasFailed) {
+      if (scrollTop < PRELOAD_PX && hasOlder) {
+        load(() => room.loadOlder());
+      } else if (below < PRELOAD_PX && hasNewer) {
+        load(() => (thread ?? room).loadNewer());
+      }
+    }
+    if (document.visibilityState === "visible" && document.hasFocus()) {
+      if (thread) {
+        thread.markRead().catch(() => undefined);
+      } else {
+        room.markRead(isAtEnd ? undefined : Number(inView.at(-1)?.dataset.seq ?? 0));
+      }
+    }
+  };
+
+  const restoreScroll = () => {
+    const [outer, saved] = [box.current, anchor.current];
+    if (outer && saved === "end") {
+      outer.scrollTop = outer.scrollHeight;
+    } else if (outer && saved !== "end") {
+      const item = list.current?.querySelector<HTMLElement>(`[data-key="${CSS.escape(saved.key)}"]`);
+      outer.scrollTop = item ? item.offsetTop - saved.top : outer.scrollTop;
+    }
+  };
+
+  useLayoutEffect(() => {
+    const last = messages.at(-1);
+    if (last?.state === "pending" && last.key !== lastOwn.current) {
+      // The user has just sent a message, so scroll to it and remove the "New" divider.
+      lastOwn.current = last.key;
+      anchor.current = "end";
+      setReadTo(undefined);
+    }
+    // A page that contains only thread replies renders nothing. `updateView` then loads older pages.
+    if (!isAnchored && !isLoading && (messages.length > 0 || (hasLoaded && hasOlder))) {
+      const firstNew = list.current?.querySelector<HTMLElement>(".is-first-new");
+      anchor.current = firstNew?.dataset.key === undefined ? "end" : { key: firstNew.dataset.key, top: NEAR_END_PX };
+      setIsAnchored(true);
+    }
+    if (isJumpPending() && loadedAt === at) {
+      shownAt.current = at;
+      const target = list.current?.querySelector<HTMLElement>(".is-target");
+      if (target) {
+        anchor.current = { key: target.dataset.key ?? "", top: (box.current?.clientHeight ?? 0) / 3 };
+        target.focus({ preventScroll: true });
+      } else {
+        showNotice(t.messageGone);
+      }
+    }
+    restoreScroll();
+    if (room.unread === 0) {
+      hadRead.current = true;
+    } else if (!thread && hadRead.current && (anchor.current !== "end" || !document.hasFocus())) {
+      hadRead.current = false;
+      setReadTo(room.summary.read);
+    }
+    updateView();
+  });
+
+  useEffect(() => {
+    if (isOnline && hasFailed) {
+      setHasFailed(false);
+      loadFirst();
+    }
+  }, [isOnline, room, thread]);
+
+  // Holds the latest `updateView`, for listeners that are registered only once.
+  const latestUpdateView = useRef(updateView);
+  latestUpdateView.current = updateView;
+  useEffect(() => {
+    const onVisible = () => {
+      latestUpdateView.current();
+    };
+    const sizes = new ResizeObserver(restoreScroll);
+    for (const element of [box.current, list.current]) {
+      if (element) {
+        sizes.observe(element);
+      }
+    }
+    addEventListener("focus", onVisible);
+    document.addEventListener("visibilitychange", onVisible);
+    return () => {
+      sizes.disconnect();
+      removeEventListener("focus", onVisible);
+      document.removeEventListener("visibilitychange", onVisible);
+    };
+  }, []);
+
+  const toNewest = () => {
+    anchor.current = "end";
+    if (hasNewer && !thread) {
+      load(() => room.load());
+    }
+    restoreScroll();
+    updateView();
+  };
+
+  const isEmptyThread = thread && hasLoaded && messages.length === 0;
+  const isAtBeginning = !thread && !hasOlder && (isAnchored || hasLoaded);
+  const beginning = isEmptyThread ? t.noReplies : isAtBeginning ? t.beginning : "";
+  const rows = rowsOf(messages, me, readTo);
+  const readers = thread ? undefined : readersOf(messages, room);
+  const repliedTo = ({ reply_to }: RoomMessage) =>
+    reply_to === undefined ? undefined : messages.find(({ seq }) => seq === reply_to);
+  return (
+    <div class="messages">
+      <div class="scroll-area" ref={box} onScroll={updateView}>
+        <p class="hint" role="status">
+          {hasFailed ? t.loadFailed : isLoading ? t.loading : beginning}
+          {hasFailed && (
+            <button
+              class="link"
+              type="button"
+              onClick={() => {
+                setHasFailed(false);
+                loadFirst();
+              }}
+            >
+              {t.retry}
+            </button>
+          )}
+        </p>
+        <ol ref={list} aria-label={t.conversation} onKeyDown={moveFocus} onFocusIn={updateTabStop}>
+          {rows.map((row, index) => (
+            <Message
+              key={row.message.key}
+              {...row}
+              room={room}
+              isInThread={thread !== undefined}
+              isTabStop={index === rows.length - 1}
+              isMine={row.senderId === me}
+              mayRemove={row.senderId === me || canModerate(room)}
+              name={nameOf(row.senderId, row.message.sender)}
+              avatar={row.senderId === undefined ? undefined : chat.person(row.senderId)?.avatar}
+              isTarget={at !== undefined && row.message.seq === at}
+              isEditing={row.message.seq !== undefined && row.message.seq === editing}
+              setEditing={setEditing}
+              readers={readers?.get(row.message.key)}
+              repliedTo={repliedTo(row.message)}
+            />
+          ))}
+        </ol>
+      </div>
+      {isScrolledUp && isAnchored && (
+        <button class="to-newest" type="button" aria-label={t.toNewest} title={t.toNewest} onClick={toNewest}>
+          {room.unread > 0 && !thread && <span>{t.unread(room.unread)}</span>}
+          <Icon name="down" />
+        </button>
+      )}
+    </div>
+  );
+}
+
+async function loadAround(seq: number, room: Room, thread: Thread | undefined): Promise<void> {
+  if (thread) {
+    // A thread can only be loaded from its beginning.
+    await thread.load();
+    while (thread.hasNewer && !thread.messages.some((message) => (message.seq ?? 0) >= seq)) {
+      await thread.loadNewer();
+    }
+  } else if (!room.messages.some((message) => message.seq === seq)) {
+    await room.load({ around: seq });
+  }
+}
+
+/**
+ * Maps each message's key to the users who have read up to it. The names are joined into one string, so that an
+ * unchanged list compares equal.
+ */
+function readersOf(messages: readonly RoomMessage[], room: Room): ReadonlyMap<string, string> {
+  const readers = new Map<string, string>();
+  for (const [user, { read }] of room.receipts) {
+    const last = messages.findLast((message) => message.state === "sent" && message.seq <= read);
+    if (last && user !== chat.me?.user && user !== last.sender) {
+      readers.set(last.key, [readers.get(last.key), user].filter((one) => one !== undefined).join("/"));
+    }
+  }
+  return readers;
+}

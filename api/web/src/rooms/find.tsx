@@ -1,0 +1,197 @@
+import type { RoomInfo, User } from "@quorate/client";
+import type { TargetedFocusEvent, TargetedKeyboardEvent, VNode } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { moveFocus } from "../ui/list-navigation.js";
+import { UserAvatar } from "../ui/avatar.js";
+import { chat, errorText, titleOf } from "../chat.js";
+import { runAction } from "../ui/notices.js";
+import { navigate } from "../routing/route.js";
+import { RoomLink } from "./room-link.js";
+import { isComposing } from "../ui/text-field.js";
+import { t } from "../texts.js";
+
+/** The search starts once the user has stopped typing for this long. */
+const PAUSE_MS = 200;
+const FOUND_MAX = 20;
+/** The maximum number of pages to request. Nodes scan a limited number of rooms per page, so a page may be empty. */
+const PAGES_MAX = 20;
+
+interface Found {
+  readonly rooms: readonly RoomInfo[];
+  readonly people: readonly User[];
+}
+
+/** Finds rooms that the user could join, and the user with exactly this name. */
+async function find(text: string, signal: AbortSignal): Promise<Found> {
+  const rooms: RoomInfo[] = [];
+  const named = text === "" ? undefined : chat.quorate.get("/v1/users", { query: { name: [text] }, signal });
+  // Text that is not a valid user name causes an error. Treat that as no match.
+  const people = named?.then(({ users }) => users).catch(() => []);
+  let cursor: string | undefined;
+  for (let page = 0; page < PAGES_MAX && rooms.length < FOUND_MAX; page += 1) {
+    const query = { public: "true" as const, limit: 100, cursor, ...(text === "" ? {} : { q: text }) };
+    const response = await chat.quorate.get("/v1/rooms", { query, signal });
+    rooms.push(...response.rooms.filter(({ room }) => !chat.room(room)));
+    cursor = response.next_cursor;
+    if (cursor === undefined) {
+      break;
+    }
+  }
+  return { rooms: rooms.slice(0, FOUND_MAX), people: (await people) ?? [] };
+}
+
+interface Properties {
+  isOpen: boolean;
+  setIsOpen: (isOpen: boolean) => void;
+}
+
+/** A search field that finds the user's rooms, rooms to join, and people. */
+export function Find({ isOpen, setIsOpen }: Properties): VNode {
+  const field = useRef<HTMLInputElement>(null);
+  const [text, setText] = useState("");
+  const [found, setFound] = useState<Found | string | undefined>(undefined);
+  const searchText = text.trim();
+
+  useEffect(() => {
+    setFound(undefined);
+    if (!isOpen) {
+      return;
+    }
+    const search = new AbortController();
+    const timer = setTimeout(
+      () => {
+        find(searchText, search.signal).then(setFound, (error: unknown) => {
+          if (!search.signal.aborted) {
+            setFound(errorText(error));
+          }
+        });
+      },
+      searchText === "" ? 0 : PAUSE_MS,
+    );
+    return () => {
+      clearTimeout(timer);
+      search.abort();
+    };
+  }, [searchText, isOpen]);
+
+  const close = () => {
+    setText("");
+    setIsOpen(false);
+  };
+  const leave = ({ currentTarget, relatedTarget }: TargetedFocusEvent<HTMLElement>) => {
+    // `relatedTarget` is null when the whole window loses the focus. Stay open in that case.
+    if (searchText === "" && relatedTarget instanceof Node && !currentTarget.contains(relatedTarget)) {
+      close();
+    }
+  };
+  const handleKeyDown = (event: TargetedKeyboardEvent<HTMLElement>) => {
+    if (isComposing(event)) {
+      return;
+    }
+    if (event.key === "Escape") {
+      event.preventDefault();
+      field.current?.blur();
+      close();
+    } else if (event.key === "ArrowDown" && event.target === field.current) {
+      event.preventDefault();
+      event.currentTarget.querySelector<HTMLElement>("[data-item]")?.focus();
+    } else {
+      moveFocus(event);
+    }
+  };
+  const open = (work: () => Promise<{ name: string }>) => {
+    void runAction(async () => {
+      const room = await work();
+      close();
+      navigate({ page: "room", room: room.name });
+    });
+  };
+
+  const needle = searchText.toLowerCase();
+  const own = needle === "" ? [] : chat.rooms.filter((room) => matchesAny(needle, room.name, titleOf(room)));
+  const { rooms, people } = typeof found === "object" ? found : { rooms: [], people: [] };
+  return (
+    <search class={isOpen ? "find is-open" : "find"} onKeyDown={handleKeyDown} onFocusOut={leave}>
+      <input
+        ref={field}
+        id="find"
+        type="search"
+        aria-label={t.find}
+        placeholder={t.find}
+        value={text}
+        onFocus={() => {
+          setIsOpen(true);
+        }}
+        onInput={({ currentTarget }) => {
+          setText(currentTarget.value);
+        }}
+      />
+      {isOpen && (
+        <div class="scroll-area">
+          {own.length > 0 && (
+            <section aria-label={t.yourRooms}>
+              <h2>{t.yourRooms}</h2>
+              <ul class="rooms" onClick={close}>
+                {own.slice(0, FOUND_MAX).map((room) => (
+                  <li key={room.name}>
+                    <RoomLink room={room} />
+                  </li>
+                ))}
+              </ul>
+            </section>
+          )}
+          {people.length > 0 && (
+            <section aria-label={t.people}>
+              <h2>{t.people}</h2>
+              {people.map(({ id, user, display_name }) => (
+                <button
+                  key={id}
+                  class="found"
+                  type="button"
+                  data-item
+                  aria-label={t.writeTo(display_name)}
+                  onClick={() => {
+                    open(() => chat.direct(user));
+                  }}
+                >
+                  <UserAvatar user={id} fallback={display_name} />
+                  <span class="title">{display_name}</span>
+                  <small>@{user}</small>
+                </button>
+              ))}
+            </section>
+          )}
+          {rooms.length > 0 && (
+            <section aria-label={t.openRooms}>
+              <h2>{t.openRooms}</h2>
+              {rooms.map(({ room, title = room, member_count }) => (
+                <button
+                  key={room}
+                  class="found"
+                  type="button"
+                  data-item
+                  aria-label={t.joinRoom(title)}
+                  onClick={() => {
+                    open(() => chat.join(room));
+                  }}
+                >
+                  <span class="title">{title}</span>
+                  <small>{t.members(member_count)}</small>
+                  <span class="action">{t.join}</span>
+                </button>
+              ))}
+            </section>
+          )}
+          <p class="hint" role="status">
+            {typeof found === "string" ? found : found === undefined ? t.searching : ""}
+            {typeof found === "object" && own.length + people.length + rooms.length === 0 && t.nothingFound}
+          </p>
+        </div>
+      )}
+    </search>
+  );
+}
+
+function matchesAny(needle: string, ...names: readonly string[]): boolean {
+  return names.some((name) => name.toLowerCase().includes(needle));
+}

@@ -1,0 +1,59 @@
+import { QuorateError } from "@quorate/client";
+import type { VNode } from "preact";
+import { chat, errorText, nameOf } from "../chat.js";
+import { runAction, showNotice } from "../ui/notices.js";
+import { navigate } from "../routing/route.js";
+import { t } from "../texts.js";
+
+/** Invites a user and shows a notice with the result. */
+export async function invite(room: string, user: string): Promise<void> {
+  try {
+    await chat.quorate.put("/v1/rooms/{room}/invitations/{user}", { path: { room, user } });
+    showNotice(t.invited(user));
+  } catch (error) {
+    const isUnknown = error instanceof QuorateError && error.code === "not_found";
+    showNotice(isUnknown ? t.noSuchPerson(user) : t.notInvited(user, errorText(error)));
+  }
+}
+
+export function Invitations(): VNode | null {
+  const { invitations } = chat;
+  if (invitations.length === 0) {
+    return null;
+  }
+  return (
+    <section class="invitations" aria-label={t.invitations}>
+      <h2>{t.invitations}</h2>
+      <ul>
+        {invitations.map(({ room, title = room, by }) => (
+          <li key={room}>
+            <span class="title">{title}</span>
+            <small>{t.invitedBy(nameOf(by, by))}</small>
+            <div class="choices">
+              <button
+                class="main"
+                type="button"
+                aria-label={t.joinRoom(title)}
+                onClick={() =>
+                  void runAction(async () => {
+                    await chat.join(room);
+                    navigate({ page: "room", room });
+                  })
+                }
+              >
+                {t.join}
+              </button>
+              <button
+                type="button"
+                aria-label={t.declineRoom(title)}
+                onClick={() => void runAction(() => chat.decline(room))}
+              >
+                {t.decline}
+              </button>
+            </div>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

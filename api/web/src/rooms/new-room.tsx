@@ -1,0 +1,75 @@
+import type { NewRoom as NewRoomBody } from "@quorate/client";
+import type { TargetedSubmitEvent, VNode } from "preact";
+import { useState } from "preact/hooks";
+import { chat, errorText } from "../chat.js";
+import { Dialog, close } from "../ui/dialog.js";
+import { invite } from "./invitations.js";
+import { navigate } from "../routing/route.js";
+import { fieldValue } from "../ui/text-field.js";
+import { t } from "../texts.js";
+
+/**
+ * Reads the form. The typed text becomes the title, and the room's name is that text without white space or slashes.
+ */
+function roomOf(form: HTMLFormElement): NewRoomBody {
+  const title = fieldValue(form, "title").trim();
+  const room = title.toLowerCase().replace(/[\s/]+/gu, "-");
+  const kind = fieldValue(form, "kind") === "public" ? "public" : "group";
+  return { room, kind, ...(title === room ? {} : { title }) };
+}
+
+export function NewRoom(): VNode {
+  const [problem, setProblem] = useState("");
+  const submit = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
+    event.preventDefault();
+    const room = roomOf(event.currentTarget);
+    const people = fieldValue(event.currentTarget, "people")
+      .split(/[\s,，、]+/u)
+      .filter((user) => user !== "");
+    try {
+      await chat.create(room);
+    } catch (error) {
+      setProblem(errorText(error));
+      return;
+    }
+    close();
+    navigate({ page: "room", room: room.room });
+    for (const user of people) {
+      await invite(room.room, user);
+    }
+  };
+  return (
+    <Dialog title={t.newRoom}>
+      <form onSubmit={(event) => void submit(event)}>
+        <label>
+          {t.name}
+          <input name="title" required maxLength={40} autocomplete="off" />
+        </label>
+        <fieldset>
+          <legend>{t.whoMayJoin}</legend>
+          <label>
+            <input type="radio" name="kind" value="public" defaultChecked /> {t.everybody}
+          </label>
+          <label>
+            <input type="radio" name="kind" value="group" /> {t.onlyInvited}
+          </label>
+        </fieldset>
+        <label>
+          {t.inviteSeveral}
+          <input name="people" autocomplete="off" autocapitalize="none" spellcheck={false} />
+        </label>
+        <p class="problem" role="alert">
+          {problem}
+        </p>
+        <div class="choices">
+          <button type="button" onClick={close}>
+            {t.cancel}
+          </button>
+          <button class="main" type="submit">
+            {t.create}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,30 @@
+// Reads and changes the page's current route.
+
+import { type Route, hrefOf, parseRoute } from "./url.js";
+import { Observable, useStore } from "../ui/observable.js";
+
+export * from "./url.js";
+
+const hash = new Observable(location.hash);
+addEventListener("hashchange", () => {
+  hash.value = location.hash;
+});
+
+export function navigate(route: Route): void {
+  location.hash = hrefOf(route);
+}
+
+/** Changes the route immediately, without adding a history entry. */
+export function replace(route: Route): void {
+  hash.value = hrefOf(route);
+  try {
+    history.replaceState(null, "", hash.value);
+  } catch {
+    // Safari limits how often the URL may change. The next change brings it up to date.
+  }
+}
+
+export function useRoute(): Route {
+  useStore(hash);
+  return parseRoute(hash.value);
+}

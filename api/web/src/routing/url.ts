@@ -1,0 +1,59 @@
+// Converts between routes and URL fragments. The URL holds the open view, so reloads, links and the back button work.
+
+/** The side panel of a conversation: the member list, the thread list, or the thread with this seq. */
+export type Side = "people" | "threads" | number;
+
+export type Route =
+  | { page: "home" }
+  | { page: "cluster" }
+  | { page: "search"; query?: Record<string, string> }
+  /** `at` is the seq of a message to scroll to: in the thread if `side` is a thread, otherwise in the conversation. */
+  | { page: "room"; room: string; side?: Side | undefined; at?: number | undefined };
+
+export function hrefOf(route: Route): string {
+  switch (route.page) {
+    case "home":
+      return "#/";
+    case "cluster":
+      return "#/cluster";
+    case "search":
+      return `#/search${queryOf(route.query ?? {})}`;
+    case "room": {
+      const side = route.side === undefined ? "" : `/${route.side}`;
+      return `#/room/${encodeURIComponent(route.room)}${side}${queryOf({ at: String(route.at ?? "") })}`;
+    }
+  }
+}
+
+export function parseRoute(hash: string): Route {
+  const [path = "", queryString] = hash.split("?");
+  const [, page, name, side] = path.split("/");
+  const values = Object.fromEntries(new URLSearchParams(queryString));
+  if (page === "cluster") {
+    return { page };
+  }
+  if (page === "search") {
+    return { page, query: values };
+  }
+  if (page !== "room" || !name) {
+    return { page: "home" };
+  }
+  try {
+    return { page, room: decodeURIComponent(name), side: parseSide(side), at: parseSeq(values.at) };
+  } catch {
+    return { page: "home" };
+  }
+}
+
+function queryOf(values: Record<string, string>): string {
+  const queryString = new URLSearchParams(Object.entries(values).filter(([, value]) => value !== "")).toString();
+  return queryString === "" ? "" : `?${queryString}`;
+}
+
+function parseSide(text = ""): Side | undefined {
+  return text === "people" || text === "threads" ? text : parseSeq(text);
+}
+
+function parseSeq(text = ""): number | undefined {
+  return /^[1-9]\d{0,14}$/.test(text) ? Number(text) : undefined;
+}

@@ -1,0 +1,80 @@
+import assert from "node:assert/strict";
+import { after, before } from "node:test";
+import { checkAccessibility, openPage, startBrowser } from "./browser.js";
+import { Chat, startCluster } from "./client.js";
+import { startPageProxy } from "./page-proxy.js";
+
+export const PHONE = { viewport: { width: 360, height: 640 }, hasTouch: true, isMobile: true, locale: "zh-CN" };
+
+const password = "correct horse";
+
+/** Starts nodes and a browser for the tests of one file. */
+export function useFixture({ nodes = 1, settings = [] } = {}) {
+  let browser;
+  let proxy;
+  const fixture = {
+    /** Creates a user who uses the client directly, without a page. */
+    async newUser(t, user) {
+      const chat = new Chat({ nodes: fixture.cluster.urls });
+      t.after(() => chat.close());
+      await chat.signUp({ user, password });
+      return chat;
+    },
+
+    /** Opens a page through node 1's proxy, or at `origin` if given, and signs the user in with a new session. */
+    async open(t, chat, hash, { origin = proxy.url, ...options } = {}) {
+      const page = await openPage(browser, `${origin}/${hash}`, options);
+      t.after(async () => {
+        await page.context().close();
+        assert.deepEqual(page.problems, []);
+      });
+      await signIn(page, chat.quorate.session.user);
+      return page;
+    },
+  };
+  before(async () => {
+    proxy = await startPageProxy();
+    fixture.cluster = await startCluster({ nodes, settings: [...settings, "--cors-origin", proxy.url] });
+    proxy.at(fixture.cluster.urls[0], fixture.cluster.urls);
+    browser = await startBrowser();
+  });
+  after(async () => {
+    await browser?.close();
+    await proxy?.close();
+    await fixture.cluster?.stop();
+  });
+  return fixture;
+}
+
+export async function signIn(page, user) {
+  await page.getByLabel(/User name|用户名/).fill(user);
+  await page.getByLabel(/Password|密码/).fill(password);
+  await page.keyboard.press("Enter");
+  await page.locator(".app").waitFor();
+}
+
+/**
+ * Checks accessibility in light and dark mode, and that nothing is wider than the window. Saves screenshots if
+ * SCREENSHOTS names a folder.
+ */
+export async function checkAppearance(page, name) {
+  for (const colorScheme of ["dark", "light"]) {
+    await page.emulateMedia({ colorScheme });
+    if (process.env.SCREENSHOTS) {
+      await page.screenshot({ path: `${process.env.SCREENSHOTS}/${name}-${colorScheme}.png` });
+    }
+    await checkAccessibility(page);
+  }
+  const tooWide = await page
+    .locator("html, main, .scroll-area, dialog")
+    .evaluateAll((all) => all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.className));
+  assert.deepEqual(tooWide, []);
+}
+
+/** Delays requests to this URL until the returned function is called. */
+export async function hold(page, url) {
+  let release;
+  const released = new Promise((done) => (release = done));
+  await page.route(url, (route) => released.then(() => route.continue()));
+  return release;
+}

@@ -1,0 +1,82 @@
+// A proxy that serves the page from dist with the same paths, policy and meta element as a node. It forwards all other
+// requests to a node, so that the page and the API share one origin.
+
+import { readFile } from "node:fs/promises";
+import { createServer, request } from "node:http";
+
+const FILES = {
+  "app.js": "text/javascript",
+  "worker.js": "text/javascript",
+  "app.css": "text/css",
+  "icon.svg": "image/svg+xml",
+};
+const dist = new URL("../dist/", import.meta.url);
+
+/** Starts the proxy. Call `at(node, all)` with the URL of the node to forward to and the URLs of all nodes. */
+export async function startPageProxy() {
+  let node;
+  let nodes = [];
+
+  const servePage = async (response) => {
+    const policy = [
+      "default-src 'none'",
+      "script-src 'self'",
+      "style-src 'self'",
+      `img-src 'self' data: ${nodes.join(" ")}`,
+      `media-src 'self' ${nodes.join(" ")}`,
+      `connect-src 'self' ${nodes.join(" ")}`,
+      "base-uri 'none'",
+      "form-action 'none'",
+      "frame-ancestors 'none'",
+    ];
+    const page = await readFile(new URL("index.html", dist), "utf8");
+    response.writeHead(200, {
+      "content-type": "text/html; charset=utf-8",
+      "content-security-policy": policy.join("; "),
+    });
+    response.end(page.replace('name="quorate-nodes" content=""', `name="quorate-nodes" content="${nodes.join(" ")}"`));
+  };
+
+  const serveFile = async (name, response) => {
+    response.writeHead(200, { "content-type": `${FILES[name]}; charset=utf-8` });
+    response.end(await readFile(new URL(name, dist)));
+  };
+
+  const forward = (incoming, response) => {
+    const { hostname, port } = new URL(node);
+    const { method, url: path, headers } = incoming;
+    const forwarded = request({ hostname, port, method, path, headers }, (upstream) => {
+      response.writeHead(upstream.statusCode, upstream.headers);
+      response.flushHeaders();
+      upstream.pipe(response);
+      upstream.on("error", () => response.destroy());
+    });
+    // Close the connection, as the browser would see it if it had contacted the dead node directly.
+    forwarded.on("error", () => response.destroy());
+    response.on("close", () => forwarded.destroy());
+    incoming.pipe(forwarded);
+  };
+
+  const server = createServer((incoming, response) => {
+    const name = incoming.url.replace(/^\/page\//, "");
+    if (incoming.url === "/") {
+      void servePage(response);
+    } else if (name in FILES) {
+      void serveFile(name, response);
+    } else {
+      forward(incoming, response);
+    }
+  });
+  await new Promise((done) => server.listen(0, "127.0.0.1", done));
+
+  return {
+    url: `http://127.0.0.1:${server.address().port}`,
+    at(one, all) {
+      [node, nodes] = [one, all];
+    },
+    async close() {
+      server.closeAllConnections();
+      await new Promise((done) => server.close(done));
+    },
+  };
+}

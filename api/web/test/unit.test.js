@@ -1,0 +1,123 @@
+// Unit tests for the page's logic that needs no browser.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { build } from "esbuild";
+
+/** Compiles and imports one of the page's modules. */
+async function load(name) {
+  const entryPoints = [new URL(`../src/${name}.ts`, import.meta.url).pathname];
+  const { outputFiles } = await build({ entryPoints, bundle: true, format: "esm", write: false });
+  return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString("base64")}`);
+}
+
+test("a text mentions only the users whose whole names appear in it", async () => {
+  const { mentionsIn } = await load("messages/parse-text");
+  const names = ["ann", "ann-marie", "bob", "小明", "room"];
+  for (const [text, mentioned] of [
+    ["@ann, is @bob there?", ["ann", "bob"]],
+    ["@ann-marie", ["ann-marie"]],
+    ["@anna and mail@bob.example", []],
+    ["@小明你好", ["小明"]],
+    ["@ann @ann", ["ann"]],
+  ]) {
+    assert.deepEqual(mentionsIn(text, names), mentioned, text);
+  }
+});
+
+test("URLs exclude the punctuation that follows them", async () => {
+  const { segmentsOf } = await load("messages/parse-text");
+  const links = (text) => segmentsOf(text).flatMap(({ href }) => href ?? []);
+  assert.deepEqual(links("See https://example.org/a_(b), or (http://example.org)."), [
+    "https://example.org/a_(b)",
+    "http://example.org",
+  ]);
+  assert.deepEqual(links("看 https://example.org/茶。"), ["https://example.org/茶"]);
+  assert.deepEqual(links("javascript:alert(1) data:text/html,x"), []);
+  const text = "a @ann https://example.org @ann";
+  assert.equal(
+    segmentsOf(text, ["ann"])
+      .map((segment) => segment.text)
+      .join(""),
+    text,
+  );
+});
+
+test("a partial mention is found after @ or a full-width @, but not in an email address", async () => {
+  const { partialMentionAt } = await load("messages/parse-text");
+  assert.deepEqual(partialMentionAt("hello @an", 9), { start: 6, typed: "an" });
+  assert.deepEqual(partialMentionAt("你好＠小", 4), { start: 2, typed: "小" });
+  assert.equal(partialMentionAt("me@example", 10), undefined);
+  assert.equal(partialMentionAt("@ann there", 10), undefined);
+});
+
+test("rows are grouped by day and sender, and the first unread one is marked", async () => {
+  const { rowsOf } = await load("messages/rows");
+  const message = (seq, sender_id, sent_at) => ({ state: "sent", seq, sender_id, sent_at, kind: "text" });
+  const rows = rowsOf(
+    [
+      message(1, 7, "2026-01-30T10:00:00"),
+      message(2, 7, "2026-01-31T10:00:00"),
+      message(3, 7, "2026-01-31T10:01:00"),
+      message(4, 7, "2026-01-31T10:02:00"),
+      message(5, 8, "2026-01-31T10:02:00"),
+      message(6, 8, "2026-01-31T10:20:00"),
+    ],
+    9,
+    3,
+  );
+  const shown = ({ isNewDay, isFirstNew, isGrouped }) =>
+    [isNewDay && "day", isFirstNew && "new", isGrouped && "grouped"].filter(Boolean).join();
+  assert.deepEqual(rows.map(shown), ["day", "day", "grouped", "new", "", ""]);
+});
+
+test("a failover is reported with its cause, its slowest request and the rejected requests", async () => {
+  const { Metrics } = await load("cluster/metrics");
+  const { addReading, sendRateOf } = await load("cluster/stats");
+  const metrics = ({ sends, slow = 0, refused = 0, won = 0 }) => {
+    const route = 'route="/v1/rooms/{room}/messages"';
+    return new Metrics(`
+# HELP quorate_http_requests_total Requests answered.
+quorate_http_requests_total{method="POST",${route},status="201"} ${sends}
+quorate_http_requests_total{method="POST",${route},status="503"} ${refused}
+quorate_http_request_seconds_bucket{${route},le="0.004"} ${sends}
+quorate_http_request_seconds_bucket{${route},le="0.256"} ${sends + slow}
+quorate_http_request_seconds_bucket{${route},le="+Inf"} ${sends + slow}
+quorate_elections_won_total{cause="failover"} ${won}
+quorate_elections_won_total{cause="timeout"} 0`);
+  };
+  const reading = (at, leader, nodes) => ({ at, cluster: { leader }, metrics: new Map(nodes) });
+  const [one, two] = [{ sends: 100 }, { sends: 10 }].map(metrics);
+  let stats = addReading(
+    undefined,
+    reading(0, 1, [
+      [1, one],
+      [2, two],
+    ]),
+  );
+  stats = addReading(stats, reading(1000, 2, [[2, metrics({ sends: 30, slow: 1, refused: 2, won: 1 })]]));
+  assert.equal(sendRateOf(2, stats), 20);
+  assert.equal(sendRateOf(1, stats), undefined);
+  const { changes } = stats;
+  assert.deepEqual(changes, [{ at: 1000, leader: 2, before: 1, cause: "failover", slowest: 0.256, refused: 2 }]);
+  // Later rejections are not attributed to the leader change.
+  stats = addReading(stats, reading(9000, 2, [[2, metrics({ sends: 31, slow: 1, refused: 9, won: 1 })]]));
+  assert.deepEqual(stats.changes, changes);
+});
+
+test("the open page notifies by level, and not in the quiet hours of the user's time zone", async () => {
+  const { permits } = await load("push/rules");
+  const reasons = (level) => ["mention", "direct", "message"].filter((one) => permits({ level }, one, new Date()));
+  assert.deepEqual(["all", "mentions", "nothing"].map(reasons), [
+    ["mention", "direct", "message"],
+    ["mention", "direct"],
+    [],
+  ]);
+  const quiet = (from, to) =>
+    ["00:00", "06:59", "07:00", "21:59", "22:00"].filter((time) => {
+      const rules = { level: "all", quiet_hours: { from, to, time_zone: "Asia/Shanghai" } };
+      return !permits(rules, "direct", new Date(`2030-01-01T${time}+08:00`));
+    });
+  assert.deepEqual(quiet("22:00", "07:00"), ["00:00", "06:59", "22:00"]);
+  assert.deepEqual(quiet("07:00", "22:00"), ["07:00", "21:59"]);
+});
