@@ -1,4 +1,5 @@
-//! Tells the code whether it is optimised. `debug_assertions` cannot, because they are on in every profile.
+//! Sets `cfg(quick_build)` in unoptimised builds. `debug_assertions` cannot be used for that, because it is on in every
+//! profile.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

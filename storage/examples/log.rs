@@ -1,6 +1,6 @@
-//! What one entry of the log costs that is appended and synced, again and again, in both formats.
+//! Measures the cost of appending and syncing one log entry at a time, in both log formats.
 //!
-//! `cargo run --release --locked -p quorate-storage --example log -- DIR`, with DIR on a real disk.
+//! Run `cargo run --release --locked -p quorate-storage --example log -- DIR`, with DIR on a real disk.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -18,17 +18,17 @@ fn main() {
     println!("format  bytes  mean µs  p50  p99  p99.9  CPU µs");
     for (format, format_1) in [("1", true), ("2", false)] {
         for bytes in [300, 20_000] {
-            // The log has a mark beside it.
+            // Each run gets its own parent directory, because the log writes its mark file next to itself.
             let dir = Path::new(&dir).join(format!("format-{format}-{bytes}"));
             let options = LogOptions {
                 format_1,
                 ..LogOptions::default()
             };
             let log =
-                DiskLog::open(&dir.join("log"), options, Arc::new(|reason| panic!("{reason}"))).expect("it is new");
+                DiskLog::open(&dir.join("log"), options, Arc::new(|reason| panic!("{reason}"))).expect("a new log");
             let (mut took, cpu) = measure(&log, bytes);
             drop(log);
-            std::fs::remove_dir_all(dir).expect("it was made here");
+            std::fs::remove_dir_all(dir).expect("the directory was created above");
             let mean = took.iter().sum::<Duration>().as_micros() as u64 / ENTRIES;
             took.sort();
             let at = |thousandth: usize| took[took.len() * thousandth / 1000].as_micros();
@@ -43,7 +43,7 @@ fn main() {
     }
 }
 
-/// How long each entry took, and the processor time of all.
+/// Returns the latency of each append, and the total CPU time.
 fn measure(log: &DiskLog, bytes: usize) -> (Vec<Duration>, Duration) {
     let mut payload = vec![0; bytes];
     rand::rng().fill(&mut payload[..]);
@@ -60,9 +60,9 @@ fn measure(log: &DiskLog, bytes: usize) -> (Vec<Duration>, Duration) {
         let begun = Instant::now();
         log.append(
             vec![record],
-            Box::new(move |result| told.send(result).expect("somebody waits")),
+            Box::new(move |result| told.send(result).expect("the receiver is waiting")),
         );
-        done.recv().expect("it is answered").expect("the disk works");
+        done.recv().expect("the callback runs").expect("the disk works");
         begun.elapsed()
     };
     for index in 0..WARM_UP {
@@ -73,9 +73,9 @@ fn measure(log: &DiskLog, bytes: usize) -> (Vec<Duration>, Duration) {
     (took, cpu() - before)
 }
 
-/// Of this process.
+/// Returns the CPU time that this process has used.
 fn cpu() -> Duration {
-    let used = nix::sys::resource::getrusage(nix::sys::resource::UsageWho::RUSAGE_SELF).expect("it is there");
+    let used = nix::sys::resource::getrusage(nix::sys::resource::UsageWho::RUSAGE_SELF).expect("getrusage works");
     let time =
         |time: nix::sys::time::TimeVal| Duration::from_micros(time.tv_sec() as u64 * 1_000_000 + time.tv_usec() as u64);
     time(used.user_time()) + time(used.system_time())

@@ -1,4 +1,5 @@
-//! Many readers of one room: each change is written out once, and still everybody gets what he would get alone.
+//! Tests many streams of one room. Each change is encoded once, and every reader still gets the events that it would
+//! get alone.
 
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ async fn delivered(node: &Node) -> u64 {
     metric(node, "quorate_http_stream_events_delivered_total").await
 }
 
-/// A stream from now on, as this user; root where the name is empty.
+/// Opens a stream from the current position as `user`, or as root if `user` is empty.
 async fn follow(node: &Node, path: &str, user: &str) -> Stream {
     let headers = [("x-quorate-user", user)];
     let headers: &[(&str, &str)] = if user.is_empty() { &[] } else { &headers };
@@ -38,7 +39,7 @@ async fn a_change_is_written_out_once_for_all_who_follow() {
     for user in ["", "ann", "bob", "", "ann", "bob", "", "ann"] {
         readers.push(follow(&node, STREAM, user).await);
     }
-    // One at a time, and many at once, some of which have one revision.
+    // First make single changes, then a burst in which some events share a revision.
     let mut seen: Vec<Vec<Event>> = vec![Vec::new(); readers.len()];
     for n in 1..=10 {
         node.say("hall", &[&n.to_string()]).await;
@@ -59,7 +60,7 @@ async fn a_change_is_written_out_once_for_all_who_follow() {
     for one in &seen {
         assert_eq!(one, &seen[0]);
     }
-    // Alone, it is the same.
+    // A reader that replays the stream alone gets the same events.
     assert_eq!(Stream::resume(&node, &start).await.take(50).await, seen[0]);
 
     drop(readers);
@@ -67,7 +68,8 @@ async fn a_change_is_written_out_once_for_all_who_follow() {
     assert_eq!(metric(&node, "quorate_http_stream_tail_bytes").await, 0);
 }
 
-/// Who reads nothing for a while gets what is no longer kept from the state, and then goes on with the others.
+/// A stalled reader gets the events that have left the room's tail from the state. Once it has caught up, it shares
+/// events with the other readers again.
 #[tokio::test]
 async fn who_is_far_behind_loses_nothing_and_little_is_kept_for_him() {
     let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
@@ -78,12 +80,12 @@ async fn who_is_far_behind_loses_nothing_and_little_is_kept_for_him() {
         node.say("hall", &[&large]).await;
         assert_eq!(ahead.expect("message").await.data["seq"], seq);
     }
-    // 1.2 MB were sent.
+    // The messages add up to 1.2 MB.
     let kept = metric(&node, "quorate_http_stream_tail_bytes").await;
     assert!((1..=256 << 10).contains(&kept), "{kept}");
     assert!(
         encoded(&node).await < 60 + 10,
-        "he who reads nothing has hardly asked for anything"
+        "the stalled reader must cause almost no extra encoding"
     );
     for seq in 1..=60 {
         assert_eq!(behind.expect("message").await.data["seq"], seq);
@@ -91,7 +93,7 @@ async fn who_is_far_behind_loses_nothing_and_little_is_kept_for_him() {
     let encoded_by_both = encoded(&node).await;
     assert!(
         encoded_by_both > 60 + 30,
-        "{encoded_by_both}: most of it was written out again"
+        "{encoded_by_both}: most events must have been encoded again"
     );
     for seq in 61..=80 {
         node.say("hall", &["small"]).await;
@@ -102,7 +104,7 @@ async fn who_is_far_behind_loses_nothing_and_little_is_kept_for_him() {
     assert_eq!(delivered(&node).await, 2 * 80);
 }
 
-/// Whoever of the readers it is who asks the state for all.
+/// This must hold no matter which of the readers queries the state on behalf of all.
 #[tokio::test]
 async fn who_may_not_read_any_more_is_told_nothing_of_what_others_are() {
     for ann_is_first in [true, false] {
@@ -150,7 +152,7 @@ async fn a_user_who_is_deleted_is_told_nothing_more_of_a_public_room() {
         for stream in &mut streams {
             stream.expect("message").await;
         }
-        // Nothing happens in the room.
+        // Deleting bob causes no event in the room.
         node.ask("DELETE", "/v1/users/bob", &[]).await.expect(204);
         node.say("hall", &["not for bob"]).await;
         assert_eq!(streams[root].expect("message").await.data["text"], "not for bob");
@@ -158,13 +160,13 @@ async fn a_user_who_is_deleted_is_told_nothing_more_of_a_public_room() {
     }
 }
 
-/// What a message said is kept for nobody once it was taken away.
+/// A text that was redacted or edited is not delivered even to a reader that is behind.
 #[tokio::test]
 async fn a_text_that_was_taken_away_is_not_told_again() {
     let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
     let mut behind = follow(&node, STREAM, "bob").await;
     let mut ahead = follow(&node, STREAM, "ann").await;
-    // More than the way to his socket holds.
+    // Send more events than can be buffered for the stalled reader.
     for _ in 0..8 {
         node.say("hall", &["hello"]).await;
         ahead.expect("message").await;

@@ -1,4 +1,4 @@
-//! The client port with TLS: everything that works without it, certificates that change, and clients that do not fit.
+//! Tests TLS on the client port: ordinary requests, certificate renewal, and misconfigured clients.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use crate::caller::in_time;
 use crate::memory::MemoryReplica;
 use crate::sockets::SHORT;
 
-/// An authority, and the certificates that it issues.
+/// A certificate authority for tests.
 struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
@@ -37,7 +37,7 @@ impl Authority {
         Trust::only(self.0.pem().as_bytes()).unwrap()
     }
 
-    /// Writes `cert` and `key` for this host.
+    /// Issues a certificate for `host`, and writes the files `cert` and `key` to `dir`.
     fn issue(&self, dir: &Path, host: &str, is_expired: bool) {
         let mut params = CertificateParams::new([host.to_owned()]).unwrap();
         if is_expired {
@@ -101,7 +101,7 @@ impl Node {
 
     async fn error(&self, trust: &Trust) -> String {
         let asked = in_time(self.client(trust).me()).await;
-        asked.expect_err("its certificate is not good").to_string()
+        asked.expect_err("the certificate must be rejected").to_string()
     }
 }
 
@@ -152,7 +152,7 @@ async fn http2_is_spoken_with_those_who_ask_for_it() {
     }
 }
 
-/// One request on a connection that stays.
+/// Sends one request on a keep-alive connection and returns the response.
 async fn ask(line: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin)) -> String {
     line.write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n").await.unwrap();
     let mut answer = vec![0; 4096];
@@ -175,10 +175,10 @@ async fn a_new_certificate_is_taken_in_and_no_connection_is_lost() {
         }
     })
     .await;
-    assert!(ask(&mut before).await.starts_with("HTTP/1.1 200"), "it goes on");
-    // With no session to go on with.
+    assert!(ask(&mut before).await.starts_with("HTTP/1.1 200"), "the old connection works");
+    // Use a new `Trust`, so that the client has no TLS session to resume.
     let old = node.authority.trust();
-    assert!(dial(&node.url(), Some(&old)).await.is_err(), "new ones get the new one");
+    assert!(dial(&node.url(), Some(&old)).await.is_err(), "the old certificate is gone");
 }
 
 #[tokio::test]
@@ -238,23 +238,23 @@ async fn who_comes_without_tls_is_served_only_where_it_is_optional() {
     let plain = |node: &Node| Client::new(&[format!("http://{}", node.address)], Options::default()).unwrap();
     let refused = in_time(plain(&strict).me())
         .await
-        .expect_err("it demands TLS")
+        .expect_err("the node requires TLS")
         .to_string();
-    assert!(refused.contains("begin its address with https://"), "{refused}");
+    assert!(refused.contains("use an https:// URL"), "{refused}");
     in_time(plain(&optional).me()).await.unwrap();
     in_time(optional.client(&optional.authority.trust()).me())
         .await
         .unwrap();
-    // The other way round the client says it.
+    // If the client uses TLS and the node does not, the client explains the error.
     let plain_only = crate::sockets::Served::start(|_| ()).await;
     let url = format!("https://{}", plain_only.addr);
     let client = Client::trusting(&[url], Options::default(), &strict.authority.trust()).unwrap();
     let client = client.with_times(Duration::from_secs(1), Duration::from_secs(1));
-    let error = in_time(client.me()).await.expect_err("there is no TLS").to_string();
+    let error = in_time(client.me()).await.expect_err("the node has no TLS").to_string();
     assert!(error.contains("does not speak TLS"), "{error}");
 }
 
-/// The runtime has one thread here, and this test has its turn on it as requests and Raft have theirs on a node.
+/// The runtime has one thread, so this test's task competes with the handshakes, as requests and Raft do on a node.
 #[tokio::test]
 async fn between_handshakes_everything_else_has_its_turn() {
     let node = Node::start("127.0.0.1", false, false).await;
@@ -275,7 +275,7 @@ async fn between_handshakes_everything_else_has_its_turn() {
             let before = unanswered.len();
             unanswered.retain(|socket| !matches!(socket.peek(&mut [0]), Ok(1)));
             let at_once = before - unanswered.len();
-            assert!(at_once <= 2, "{at_once} handshakes in one turn");
+            assert!(at_once <= 2, "{at_once} handshakes ran without yielding");
         }
     })
     .await;
@@ -296,11 +296,11 @@ async fn who_says_nothing_is_cut_and_holds_nobody_up() {
     }
     let trust = node.authority.trust();
     let Either::Right(_) = in_time(dial(&node.url(), Some(&trust))).await.unwrap() else {
-        panic!("it is not encrypted");
+        panic!("the connection is not encrypted");
     };
     for mut socket in silent {
         let mut rest = Vec::new();
-        // A reset is an end too.
+        // A reset also counts as closed.
         let _ = in_time(socket.read_to_end(&mut rest)).await;
     }
 }

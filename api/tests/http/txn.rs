@@ -1,4 +1,5 @@
-//! Transactions: operations answer as they do alone, all or none are applied, and the whole is counted.
+//! Tests transactions. Operations respond as they do alone, either all or none are applied, and limits count every
+//! operation.
 
 use serde_json::{Value, json};
 
@@ -109,7 +110,7 @@ async fn a_condition_compares_the_revision_that_a_read_shows() {
     }
 }
 
-/// Ann's, in an order in which each succeeds.
+/// Returns one operation of each kind, in an order in which all succeed when ann sends them.
 fn one_of_each() -> Vec<Value> {
     let in_room = |method, rest: &str, body| op(method, &format!("/v1/rooms/new{rest}"), body);
     let none = || Value::Null;
@@ -250,7 +251,7 @@ async fn a_refused_operation_is_named_and_undoes_the_others() {
     let otherwise = json!({"if": [{"path": "/v1/users/ann", "absent": true}], "then": [], "else": [say("a"), den]});
     let refused = txn(&node, &[("x-quorate-user", "bob")], otherwise).await;
     begins(&refused.problem(403, "not_a_member"), "else[1]: ");
-    // Also in the branch that would not run.
+    // A malformed operation is refused even in the branch that would not run.
     let bad = txn(
         &node,
         &[],

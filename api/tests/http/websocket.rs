@@ -1,4 +1,4 @@
-//! `/v1/ws` over real sockets: that a send means the same as over HTTP, and what a client may do to it.
+//! Tests `/v1/ws` over real sockets: a send behaves as it does over HTTP, and the node copes with misbehaving clients.
 
 mod bounds;
 mod follow;
@@ -20,13 +20,13 @@ use crate::caller::in_time;
 use crate::contract;
 use crate::sockets::Served;
 
-/// The client's end.
+/// The client's end of a WebSocket.
 struct Socket {
     stream: WebSocketStream<TcpStream>,
     hello: Value,
 }
 
-/// A client who does not read has little room for what he does not read.
+/// The size of the client's receive buffer. It is small, so that it fills quickly when the client stops reading.
 const SMALL_BUFFER: u32 = 4 << 10;
 
 impl Socket {
@@ -34,7 +34,7 @@ impl Socket {
         Self::try_open(node.addr, headers).await.unwrap()
     }
 
-    /// The status and the code of a refusal.
+    /// Opens a socket. If the node refuses, returns the HTTP status and the problem code.
     async fn try_open(addr: SocketAddr, headers: &[(&str, &str)]) -> Result<Self, (u16, String)> {
         let mut request = format!("ws://{addr}/v1/ws").into_client_request().unwrap();
         for (name, value) in headers {
@@ -73,7 +73,7 @@ impl Socket {
         in_time(self.stream.send(message)).await.unwrap();
     }
 
-    /// The next frame, held against the document.
+    /// Receives the next frame and checks it against the OpenAPI document.
     async fn hear(&mut self) -> Value {
         loop {
             match in_time(self.stream.next()).await {
@@ -93,14 +93,14 @@ impl Socket {
         self.hear().await
     }
 
-    /// Sends a text under an id, and does not wait.
+    /// Sends a message in a frame with this id, without waiting for the response.
     async fn send(&mut self, id: &str, text: &str) {
         self.say(json!({"id": id, "type": "send", "room": "hall", "text": text}))
             .await;
     }
 
-    /// The code and the reason with which the node closes; none where the connection just ended. What is said
-    /// before is let go.
+    /// Skips frames until the node closes the socket, and returns the close code and reason. Returns `None` if the
+    /// connection ends without them.
     async fn closed(&mut self) -> Option<(u16, String)> {
         loop {
             match in_time(self.stream.next()).await {
@@ -117,7 +117,7 @@ impl Socket {
     }
 }
 
-/// The problem of an error frame, by its id and code.
+/// Asserts that `frame` is an error frame with this id and code, and returns its problem.
 #[track_caller]
 fn problem<'a>(frame: &'a Value, id: &str, code: &str) -> &'a Value {
     assert_eq!(frame["type"], "error", "{frame}");

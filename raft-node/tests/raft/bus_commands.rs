@@ -1,4 +1,4 @@
-//! The commands of the bus as scripts use them: the real binary, against a node of its own.
+//! Tests the bus commands as a shell script would use them, by running the real binary against a single node.
 
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
@@ -13,12 +13,12 @@ use tokio::net::TcpSocket;
 struct Store {
     url: String,
     _node: Running,
-    /// Bound but not listening: the node can listen on these ports, and nobody else is given them.
+    /// Bound but not listening, so that the node can listen on these ports and no other process is assigned them.
     _ports: [TcpSocket; 2],
     dir: TempDir,
 }
 
-/// Killed when the test ends.
+/// A child process that is killed when dropped.
 struct Running(Child);
 
 impl Drop for Running {
@@ -30,7 +30,7 @@ impl Drop for Running {
 
 impl Running {
     fn code(&mut self) -> Option<i32> {
-        eventually("the process ends", || self.0.try_wait().unwrap()).code()
+        eventually("the process exits", || self.0.try_wait().unwrap()).code()
     }
 
     fn terminate(&mut self) -> Option<i32> {
@@ -70,13 +70,13 @@ impl Store {
             _ports: ports,
             dir,
         };
-        eventually("the cluster has the bus", || {
+        eventually("the cluster version supports the bus", || {
             (store.run("record put store ready true", "").0 == Some(0)).then_some(())
         });
         store
     }
 
-    /// The words of `line`, then `last` as one more, if there is any.
+    /// Starts `quorate` with the words of `line` as arguments, followed by `last` as one argument unless it is empty.
     fn spawn(&self, line: &str, last: &str) -> Running {
         let mut command = quorate(&self.dir, line);
         command.args((!last.is_empty()).then_some(last));
@@ -84,7 +84,7 @@ impl Store {
         Running(command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap())
     }
 
-    /// The exit code and what was printed.
+    /// Runs a command with `input` on stdin, and returns its exit code and stdout.
     fn run(&self, line: &str, input: &str) -> (Option<i32>, String) {
         let mut running = self.spawn(line, "");
         running.0.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
@@ -117,7 +117,7 @@ fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
         if let Some(found) = look() {
             return found;
         }
-        assert!(Instant::now() < until, "waited in vain: {what}");
+        assert!(Instant::now() < until, "timed out waiting for: {what}");
         std::thread::sleep(Duration::from_millis(10));
     }
 }
@@ -164,7 +164,8 @@ fn a_broken_lock_fences_all_who_shared_it() {
     assert!(store.done("lock show schema").contains("stuck"));
 }
 
-/// The ttl is longer than the test: the second leads because the first withdraws, and hears of it from the stream.
+/// The ttl is longer than the test. So the second candidate can only lead because the first withdraws, which it learns
+/// from the stream.
 #[test]
 fn only_the_leaders_command_runs_and_the_next_takes_over() {
     let store = Store::start();
@@ -182,7 +183,7 @@ fn only_the_leaders_command_runs_and_the_next_takes_over() {
     let mut first = candidate("a");
     let first_token = token("a");
     let mut second = candidate("b");
-    eventually("both stand", || {
+    eventually("both are candidates", || {
         (store.json("elect billing --show")["candidates"][1]["id"] == "b").then_some(())
     });
     assert_eq!(store.file("b"), "");
@@ -194,7 +195,7 @@ fn only_the_leaders_command_runs_and_the_next_takes_over() {
         .build()
         .unwrap();
     runtime.block_on(client.delete_candidate("billing", "b")).unwrap();
-    assert_eq!(second.code(), Some(1), "a leader that is removed ends its command");
+    assert_eq!(second.code(), Some(1), "a removed leader must stop its command");
     assert_eq!(store.json("elect billing --show")["candidates"], json!([]));
     assert_eq!(store.run("elect billing -- false", "").0, Some(1));
 }

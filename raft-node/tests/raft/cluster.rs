@@ -1,4 +1,4 @@
-//! A cluster in this process: real sockets between the nodes, stores in memory.
+//! Runs a cluster in this process, with real sockets between the nodes and in-memory stores.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -23,17 +23,17 @@ use tokio_util::sync::CancellationToken;
 
 use crate::gates::Gates;
 
-/// Nothing here takes longer on any machine that works.
+/// The time-out for every wait. It is long enough for a slow machine.
 const PATIENCE: Duration = Duration::from_secs(20);
 
 pub(crate) struct Node {
     pub(crate) core: Arc<NodeCore<MemoryState>>,
     pub(crate) metrics: Metrics,
-    /// What its disk says is free.
+    /// The free bytes that the node's disk reports.
     pub(crate) free: Arc<AtomicU64>,
-    /// Whether its disk takes for ever over a write.
+    /// Whether the node's disk reports that a write hangs.
     pub(crate) disk_hangs: Arc<AtomicBool>,
-    /// Why it would have ended its process.
+    /// The fatal error with which a real node would have exited, if any.
     pub(crate) ended: Arc<Mutex<Option<String>>>,
     stop_peers: CancellationToken,
 }
@@ -41,11 +41,11 @@ pub(crate) struct Node {
 pub(crate) struct Cluster {
     pub(crate) nodes: Vec<Node>,
     members: Vec<InitialMember>,
-    /// Those whose build supports the first cluster version only.
+    /// The ids of the nodes whose build supports only the first cluster version.
     older: BTreeSet<u64>,
-    /// Through which all connections go.
+    /// The network that carries all connections between the nodes.
     pub(crate) gates: Gates,
-    /// The shortest election time-out; the longest is twice that.
+    /// The minimum election time-out. The maximum is twice as long.
     election_timeout_ms: u64,
     dir: TempDir,
 }
@@ -55,12 +55,12 @@ impl Cluster {
         Self::start_mixed(size, &[]).await
     }
 
-    /// With nodes that run an older build.
+    /// Starts a cluster in which the nodes in `older` run an older build.
     pub(crate) async fn start_mixed(size: u64, older: &[u64]) -> Self {
         Self::start_with(size, older, 300).await
     }
 
-    /// No election time-out ends while a test runs: whoever is elected was not elected by it.
+    /// Starts a cluster whose election time-out is longer than any test, so that no time-out can cause an election.
     pub(crate) async fn start_patient(size: u64) -> Self {
         Self::start_with(size, &[], 60_000).await
     }
@@ -101,7 +101,7 @@ impl Cluster {
         self.members.last().unwrap().clone()
     }
 
-    /// The same, with an older build.
+    /// Like `start_stranger`, but the node runs an older build.
     pub(crate) async fn start_older_stranger(&mut self, id: u64) -> InitialMember {
         self.older.insert(id);
         self.start_stranger(id).await
@@ -119,7 +119,7 @@ impl Cluster {
             join: Vec::new(),
             log_bytes_max: 1 << 20,
             log_age_max_s: 3600,
-            // The leader looks every second.
+            // With this age, the leader checks the journal every second.
             journal_age_max_s: 8,
             journal_changes_max: 20,
             disk_free_min: 1 << 20,
@@ -179,7 +179,7 @@ impl Cluster {
         });
     }
 
-    /// The index of the leading node, once a node leads and all others know it.
+    /// Waits until all nodes know the same leader, and returns its index in `nodes`.
     pub(crate) async fn leader(&self) -> usize {
         until("one leader is known everywhere", || {
             let leaders: Vec<_> = self.nodes.iter().map(|node| node.core.live_leader()).collect();
@@ -192,7 +192,7 @@ impl Cluster {
         .await
     }
 
-    /// Waits until all nodes have applied the rise to the version, which the leader sees to.
+    /// Waits until all nodes are at this cluster version. The leader raises the version by itself.
     pub(crate) async fn at_version(&self, version: u32) {
         until("the cluster is at that version", || {
             let at = |node: &Node| node.core.applied.borrow().version;
@@ -201,15 +201,15 @@ impl Cluster {
         .await;
     }
 
-    /// Waits until all nodes have applied the same, then compares every byte of their states.
+    /// Waits until all nodes have applied the same entries, then compares their state hashes.
     pub(crate) async fn assert_equal_states(&self) {
         use quorate_storage::state::StateStore;
         let applied = || -> Vec<_> {
             let states = self.nodes.iter().map(|node| node.core.state.applied().unwrap());
             states.map(|applied| applied.last).collect()
         };
-        // The leader writes by itself too, perhaps between two looks.
-        let hashes = until("all nodes have applied the same", || {
+        // The leader also writes on its own, so retry if an entry was applied while hashing.
+        let hashes = until("all nodes have applied the same entries", || {
             let before = applied();
             if before.iter().any(|last| *last != before[0]) {
                 return None;
@@ -233,7 +233,7 @@ impl Cluster {
 }
 
 impl Node {
-    /// As a process that goes away.
+    /// Stops the node as if its process had exited.
     pub(crate) async fn stop(&self) {
         self.core.stopping.cancel();
         self.core.raft.shutdown().await.unwrap();
@@ -269,7 +269,7 @@ impl Node {
     }
 }
 
-/// When anything that works at all has worked.
+/// Returns a deadline that any working operation meets.
 pub(crate) fn soon() -> std::time::Instant {
     std::time::Instant::now() + PATIENCE
 }
@@ -307,7 +307,7 @@ pub(crate) fn envelope(command: Command) -> Envelope {
     }
 }
 
-/// Waits for a condition by looking again and again; fails when patience ends.
+/// Polls until the closure returns `Some`, and returns the value. Panics after `PATIENCE`.
 pub(crate) async fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     let waited = tokio::time::timeout(PATIENCE, async {
         loop {
@@ -317,5 +317,5 @@ pub(crate) async fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) ->
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     });
-    waited.await.unwrap_or_else(|_| panic!("waited in vain until {what}"))
+    waited.await.unwrap_or_else(|_| panic!("timed out waiting until {what}"))
 }

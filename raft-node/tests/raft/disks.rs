@@ -1,4 +1,4 @@
-//! Disks that fill up, and disks that hang.
+//! Tests disks that fill up or hang.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -9,7 +9,8 @@ use quorate_state_machine::{Command, DeleteUser, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, send, until};
 
-/// Writes are refused while a majority's disks are nearly full, deletions are not.
+/// Writes are refused while the disk of the leader or the disks of both followers are nearly full. Deletions are still
+/// allowed.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_disk_that_fills_refuses_growth_and_recovers_by_itself() {
     let cluster = Cluster::start(3).await;
@@ -31,7 +32,7 @@ async fn a_disk_that_fills_refuses_growth_and_recovers_by_itself() {
         }
         let filling = Instant::now();
         while !refused(leader).await {
-            assert!(filling.elapsed() < Duration::from_secs(20), "writes go on: {low:?}");
+            assert!(filling.elapsed() < Duration::from_secs(20), "still writable: {low:?}");
         }
         assert!(refused((leader + 1) % 3).await, "a follower passes the refusal on");
         cluster.nodes[leader].last_seq("lobby").await;
@@ -42,13 +43,13 @@ async fn a_disk_that_fills_refuses_growth_and_recovers_by_itself() {
         }
         let emptying = Instant::now();
         while cluster.nodes[leader].write(send("lobby", "more".into())).await.is_err() {
-            assert!(emptying.elapsed() < Duration::from_secs(20), "writes do not come back");
+            assert!(emptying.elapsed() < Duration::from_secs(20), "writes are still refused");
         }
     }
     cluster.stop().await;
 }
 
-/// Nothing that a leader with such a disk takes is ever answered, and its heartbeats look healthy.
+/// A leader whose disk hangs never answers the writes that it accepts, although its heartbeats look healthy.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_disk_hangs_hands_over() {
     let cluster = Cluster::start(3).await;
@@ -63,7 +64,7 @@ async fn a_leader_whose_disk_hangs_hands_over() {
     assert_eq!(
         *cluster.nodes[leader].ended.lock().unwrap(),
         None,
-        "as a follower it may go on"
+        "the old leader must keep running as a follower"
     );
     cluster.stop().await;
 }
@@ -85,12 +86,12 @@ async fn a_leader_whose_disk_hangs_ends_where_nobody_takes_over() {
         cluster.nodes[n].stop().await;
     }
     cluster.nodes[leader].disk_hangs.store(true, Ordering::Relaxed);
-    let reason = until("the node ends", || cluster.nodes[leader].ended.lock().unwrap().clone()).await;
+    let reason = until("the node exits", || cluster.nodes[leader].ended.lock().unwrap().clone()).await;
     assert!(reason.contains("disk hangs"), "{reason}");
     cluster.nodes[leader].stop().await;
 }
 
-/// Another leader would need this node's disk for its majority too.
+/// Handing over would not help, because a new leader would also need this node's disk for a majority.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
     let cluster = Cluster::start(3).await;
@@ -101,7 +102,7 @@ async fn a_leader_whose_disk_hangs_stays_while_the_others_are_no_majority() {
     let vote = || node.core.raft.metrics().borrow_watched().vote;
     let before = vote();
     node.disk_hangs.store(true, Ordering::Relaxed);
-    // A hand-over would begin after 600 ms, and the process would end after 3 s.
+    // A hand-over would begin after 600 ms, and the process would exit after 3 s.
     tokio::time::sleep(Duration::from_secs(4)).await;
     assert_eq!((vote(), node.ended.lock().unwrap().clone()), (before, None));
     for n in (0..3).filter(|n| *n != behind) {

@@ -1,5 +1,5 @@
-//! A leader that is gone is replaced without an election time-out, which is longer here than any test; one that is
-//! not gone, or not for enough nodes, is left alone.
+//! Tests that a lost leader is replaced without waiting for the election time-out, which here is longer than any test.
+//! A leader that a majority can still reach is not replaced.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::cluster::{Cluster, create_room, send, until};
 
 const WITHIN: Duration = Duration::from_secs(5);
 
-/// The leader's vote, and the two nodes that follow it.
+/// Waits for a leader and creates the room `hall`. Returns the leader's vote and the ids of the two followers.
 async fn led(cluster: &Cluster) -> (Vote, [u64; 2]) {
     let leader = cluster.leader().await;
     cluster.nodes[leader].write(create_room("hall")).await.unwrap();
@@ -22,7 +22,7 @@ async fn led(cluster: &Cluster) -> (Vote, [u64; 2]) {
     (vote, [others[0], others[1]])
 }
 
-/// The vote of a node's own core.
+/// Returns the vote that the node's Raft core currently holds.
 async fn vote(cluster: &Cluster, id: u64) -> Vote {
     let core = &cluster.nodes[id as usize - 1].core;
     let vote = core.raft.with_raft_state(|state| *state.vote_ref()).await.unwrap();
@@ -39,7 +39,7 @@ async fn is_lost(cluster: &Cluster, id: u64, leader: Vote, lost: bool) {
     until(&what, || (failover.is_lost(leader) == lost).then_some(())).await;
 }
 
-/// The node knows another leader.
+/// Waits until the node knows a leader other than `old`.
 async fn is_replaced(cluster: &Cluster, id: u64, old: Vote) {
     until("one of the others leads", || {
         let leader = cluster.nodes[id as usize - 1].core.live_leader()?;
@@ -64,7 +64,7 @@ async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
     write(&cluster, other, "other").await;
     let new = vote(&cluster, one).await;
     assert_eq!((new.term, new.committed), (old.term + 1, true));
-    // The old one was alive all the time, and finds that it leads no more.
+    // The old leader was running all along. Once reconnected, it learns that it has been replaced.
     cluster.gates.open(old.leader, one);
     cluster.gates.open(old.leader, other);
     until("all follow the new leader", || {
@@ -79,7 +79,7 @@ async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
     cluster.stop().await;
 }
 
-/// With TLS each new connection takes a while, and they would be opened one after the other.
+/// With TLS, opening a connection is slow, and a failover would have to open several in sequence.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_leader_needs_no_new_connection() {
     let cluster = Cluster::start_patient(3).await;
@@ -109,7 +109,7 @@ async fn a_leader_that_one_node_has_lost_goes_on_leading() {
     cluster.gates.close(leader.leader, one);
     is_lost(&cluster, one, leader, true).await;
     assert_eq!(cluster.nodes[one as usize - 1].core.live_leader(), None);
-    // Time for some rounds of questions.
+    // Give the cut-off node time to ask the other follower several times whether the leader is lost.
     for text in 0..50 {
         write(&cluster, other, &text.to_string()).await;
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -131,7 +131,7 @@ async fn resets_of_all_the_leaders_connections_elect_nobody() {
     for text in 0..100 {
         cluster.gates.reset(leader.leader, one);
         cluster.gates.reset(leader.leader, other);
-        // Through a follower, so that there are connections again.
+        // Write through a follower, so that the connections are reopened.
         write_if_sent(&cluster, one, text).await;
     }
     write(&cluster, other, "last").await;
@@ -142,13 +142,13 @@ async fn resets_of_all_the_leaders_connections_elect_nobody() {
     cluster.stop().await;
 }
 
-/// A write whose connection is reset has no known outcome.
+/// Writes a message and ignores the result, because the outcome is unknown if the connection is reset.
 async fn write_if_sent(cluster: &Cluster, id: u64, text: u64) {
     let node = &cluster.nodes[id as usize - 1];
     let _ = node.write(send("hall", text.to_string())).await;
 }
 
-/// Whoever campaigns as if the leader were gone gets no vote of a node that still hears it, and none of the leader.
+/// A candidate that wrongly claims that the leader is lost gets no vote from the leader or from a connected follower.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failover_that_is_none_gets_no_vote() {
     let cluster = Cluster::start_patient(3).await;
@@ -169,12 +169,12 @@ async fn a_failover_that_is_none_gets_no_vote() {
         let request = Request::FailoverVote(VoteAsk::without_leave(&asks));
         let reply = pool.call(voter, Purpose::Control, request, WITHIN).await.unwrap();
         let Reply::Vote(answer) = reply else {
-            panic!("another reply: {reply:?}")
+            panic!("unexpected reply: {reply:?}")
         };
         assert!(!answer.into_raft().vote_granted, "node {voter} has voted");
         assert_eq!(vote(&cluster, voter).await, leader, "node {voter}");
     }
-    // Nor does anybody say that the leader is lost.
+    // Neither node reports the leader as lost.
     for asked in [leader.leader, other] {
         let request = Request::LostLeader {
             leader,
@@ -182,7 +182,7 @@ async fn a_failover_that_is_none_gets_no_vote() {
         };
         let reply = pool.call(asked, Purpose::Control, request, WITHIN).await.unwrap();
         let Reply::LostLeader(answer) = reply else {
-            panic!("another reply: {reply:?}")
+            panic!("unexpected reply: {reply:?}")
         };
         assert!(!answer.lost, "node {asked}");
     }

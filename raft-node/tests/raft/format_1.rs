@@ -1,5 +1,5 @@
-//! What nodes of format 1 have sent to each other, and the memberships in their logs, are read whole by this build.
-//! `storage/state-machine/tests/format-1/README.md` says how the files were made.
+//! Tests that this build can read the frames that format 1 nodes sent to each other, and the memberships in their logs.
+//! `storage/state-machine/tests/format-1/README.md` explains how the files were made.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ fn file(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/format-1").join(name)
 }
 
-/// Files of the crates below, which have the same from the same nodes.
+/// Returns the path of a fixture in the storage crates. Those fixtures were recorded from the same nodes.
 fn stored(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../storage").join(name)
 }
@@ -36,7 +36,7 @@ fn unhex(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(byte).collect()
 }
 
-/// `UPDATE_SCRIPTS=1` writes what was read: for the files of a new format.
+/// Asserts that the file contains `found`. `UPDATE_SCRIPTS=1` writes the file instead, to record a new format.
 fn assert_is(file: &Path, found: &str) {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() {
         return std::fs::write(file, found).unwrap();
@@ -48,7 +48,7 @@ fn assert_is(file: &Path, found: &str) {
     assert_eq!(expected.lines().count(), found.lines().count(), "{}", file.display());
 }
 
-/// One frame as it was on the wire: `PURPOSE ask|answer BYTES`.
+/// A recorded frame, parsed from a line `PURPOSE ask|answer BYTES`.
 struct Sent {
     asked: bool,
     frame: Bytes,
@@ -95,7 +95,7 @@ fn frames_say_what_they_said() {
     assert_is(&file, &read);
 }
 
-/// A leader of the old build brings a node of this one up to date.
+/// Replays a snapshot that a leader of the old build sent, and installs it with this build.
 #[test]
 fn a_snapshot_is_received_and_installed() {
     let tmp = tempfile::tempdir().unwrap();
@@ -118,12 +118,12 @@ fn a_snapshot_is_received_and_installed() {
                 let writer = SnapshotWriter::begin(&tmp.path().join("incoming"), manifest).unwrap();
                 begun = Some((writer, last_log_id, MembershipRecord::decode(&membership.0).unwrap()));
             }
-            Request::SnapshotChunk(chunk) => begun.as_mut().expect("it has begun").0.write(&chunk).unwrap(),
+            Request::SnapshotChunk(chunk) => begun.as_mut().expect("SnapshotBegin is first").0.write(&chunk).unwrap(),
             Request::SnapshotEnd => ended = true,
             other => panic!("{other:?}"),
         }
     }
-    let (writer, last_log_id, membership) = begun.expect("it has begun");
+    let (writer, last_log_id, membership) = begun.expect("SnapshotBegin was sent");
     assert!(ended);
     let files = writer.finish().unwrap();
     let dir = tmp.path().join("state");
@@ -140,7 +140,7 @@ fn a_snapshot_is_received_and_installed() {
         .map(|(key, value)| format!("{} {}", hex(key), hex(value)))
         .collect();
     let expected = text(&stored("state-machine/tests/format-1/rows.txt"));
-    assert!(rows.iter().eq(expected.lines()), "the rows are others");
+    assert!(rows.iter().eq(expected.lines()), "the rows differ from rows.txt");
 }
 
 #[test]
@@ -159,7 +159,7 @@ fn memberships_are_what_they_were() {
             write!(read, "{id}\n{}", members(&membership)).unwrap();
         }
     }
-    // And as it lies beside the state, with those who have left.
+    // Also read the membership that is stored with the state, which includes the removed nodes.
     let tmp = tempfile::tempdir().unwrap();
     let copy = Command::new("cp")
         .arg("-r")

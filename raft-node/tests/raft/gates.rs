@@ -1,4 +1,4 @@
-//! The way from each node to each other one, which a test may close: what is connected ends, and who dials is refused.
+//! Lets a test cut the link between two nodes. Existing connections are closed, and new ones are refused.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -15,17 +15,17 @@ pub(crate) struct Gates(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// Whose address it is.
+    /// Node ids by peer address.
     nodes: BTreeMap<String, u64>,
     closed: BTreeSet<(u64, u64)>,
-    /// Of the connections from one node to another.
+    /// Tokens that close the open connections, keyed by (from, to).
     ends: BTreeMap<(u64, u64), CancellationToken>,
-    /// No new connection comes about, and nobody is told so.
+    /// Whether new connection attempts hang without an error.
     sealed: bool,
 }
 
 impl Gates {
-    /// The connections that this node dials.
+    /// Registers the node's address, and returns the transport for its outgoing connections.
     pub(crate) fn of(&self, from: u64, addr: &str) -> Gate {
         self.0.lock().unwrap().nodes.insert(addr.to_owned(), from);
         Gate {
@@ -34,7 +34,7 @@ impl Gates {
         }
     }
 
-    /// Between two nodes, in both directions.
+    /// Cuts the link between two nodes in both directions.
     pub(crate) fn close(&self, one: u64, other: u64) {
         let mut state = self.0.lock().unwrap();
         for way in [(one, other), (other, one)] {
@@ -51,7 +51,7 @@ impl Gates {
         }
     }
 
-    /// Ends the connections between them; new ones are let through.
+    /// Closes the existing connections between two nodes, without blocking new ones.
     pub(crate) fn reset(&self, one: u64, other: u64) {
         let mut state = self.0.lock().unwrap();
         for way in [(one, other), (other, one)] {
@@ -61,7 +61,7 @@ impl Gates {
         }
     }
 
-    /// From now on whoever dials waits for ever. What is connected stays so.
+    /// Makes all later connection attempts hang forever. Existing connections stay open.
     pub(crate) fn seal(&self) {
         self.0.lock().unwrap().sealed = true;
     }
@@ -70,7 +70,7 @@ impl Gates {
         self.0.lock().unwrap().sealed
     }
 
-    /// None: it is closed.
+    /// Returns the token that closes a new connection, or `None` if the link is cut or the address is unknown.
     fn pass(&self, from: u64, addr: &str) -> Option<CancellationToken> {
         let mut state = self.0.lock().unwrap();
         let way = (from, *state.nodes.get(addr)?);
@@ -88,7 +88,7 @@ pub(crate) struct Gate {
 }
 
 impl Transport for Gate {
-    /// As with TLS.
+    /// Behaves like TLS, so that nodes open their failover connections in advance.
     fn is_slow_to_open(&self) -> bool {
         true
     }

@@ -1,4 +1,4 @@
-//! The leader keeps the journal bounded, and all nodes forget the same.
+//! Tests that the leader keeps the journal bounded, and that all nodes trim the same changes.
 
 use quorate_state_machine::{Revision, SpaceId, VERSION_MAX, journal};
 use quorate_storage::state::StateStore;
@@ -23,12 +23,12 @@ async fn the_leader_trims_the_journal_on_all_nodes() {
         written.unwrap().outcome.response.unwrap();
     }
     for node in &cluster.nodes {
-        // Of 30 changes at most 20 stay.
+        // At most 20 of the 30 changes are kept.
         let trimmed = until("the journal is trimmed", || {
             start(node).filter(|start| start.0 >= begun.0 + 10)
         })
         .await;
-        assert!(trimmed.0 < begun.0 + 30, "the newest stay");
+        assert!(trimmed.0 < begun.0 + 30, "the newest changes must be kept");
     }
     cluster.assert_equal_states().await;
     cluster.stop().await;

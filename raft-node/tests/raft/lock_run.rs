@@ -1,5 +1,4 @@
-//! `quorate lock run` as a process, against a store that the test plays: whatever happens, the command does not
-//! outlive the lock.
+//! Runs `quorate lock run` as a process against a mock server, and checks that the command never outlives the lock.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
@@ -12,16 +11,16 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
-/// What the store says to a renewal.
+/// How the mock server responds to a renewal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Renewals {
     Granted,
     Lost,
-    /// As a node that was paused: it takes the request, and no answer comes.
+    /// Accepts the request and never responds, like a paused node.
     Silent,
 }
 
-/// A node with one lock.
+/// A mock server with one lock.
 struct Store {
     url: String,
     heard: Arc<Mutex<Heard>>,
@@ -31,9 +30,9 @@ struct Heard {
     held: bool,
     renewals: Renewals,
     ttl_ms: u64,
-    /// How long the lock is waited for.
+    /// The delay before the lock is granted.
     grant_after: Duration,
-    /// Method and path, and when.
+    /// The method and path of each request, with its arrival time.
     requests: Vec<(String, SystemTime)>,
 }
 
@@ -63,7 +62,7 @@ impl Store {
         heard.requests.iter().map(|(request, _)| request.clone()).collect()
     }
 
-    /// When the first such request came.
+    /// Returns the arrival time of the first request with this method and path.
     fn heard_at(&self, wanted: &str) -> SystemTime {
         let heard = self.heard.lock().unwrap();
         let found = heard.requests.iter().find(|(request, _)| request == wanted);
@@ -71,7 +70,7 @@ impl Store {
     }
 }
 
-/// One request a connection.
+/// Serves one request and closes the connection.
 fn converse(mut socket: TcpStream, heard: &Mutex<Heard>) -> Option<()> {
     let at = SystemTime::now();
     let mut reader = BufReader::new(socket.try_clone().ok()?);
@@ -117,7 +116,7 @@ fn converse(mut socket: TcpStream, heard: &Mutex<Heard>) -> Option<()> {
             Renewals::Granted => (200, granted),
             Renewals::Lost => (412, problem(412, "lock_lost")),
             Renewals::Silent => {
-                // Until the client has gone.
+                // Block until the client disconnects.
                 let _ = socket.read(&mut [0]);
                 return None;
             }
@@ -132,7 +131,7 @@ fn converse(mut socket: TcpStream, heard: &Mutex<Heard>) -> Option<()> {
     socket.write_all((head + &body).as_bytes()).ok()
 }
 
-/// `quorate lock run` of a shell script, under a ttl of a second. `$DIR` is a directory of the test's.
+/// Starts `quorate lock run` on a shell script, with a ttl of one second. The script gets `dir` as `$DIR`.
 fn start(urls: &[&str], dir: &Path, script: &str) -> Child {
     start_for("1s", urls, dir, script)
 }
@@ -155,7 +154,7 @@ fn start_for(ttl: &str, urls: &[&str], dir: &Path, script: &str) -> Child {
         .unwrap()
 }
 
-/// Under a ttl that is long enough for all that the script does: nothing is renewed.
+/// Runs the script to completion, with a ttl so long that no renewal is needed.
 fn run(store: &Store, script: &str) -> Output {
     store.heard.lock().unwrap().ttl_ms = 10_000;
     let dir = TempDir::new().unwrap();
@@ -163,24 +162,24 @@ fn run(store: &Store, script: &str) -> Output {
     running.wait_with_output().unwrap()
 }
 
-/// Asks again and again, for as long as it may reasonably take.
+/// Polls until the closure returns `Some`, and returns the value. Panics after 20 seconds.
 fn eventually<T>(mut look: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + Duration::from_secs(20);
     loop {
         if let Some(found) = look() {
             return found;
         }
-        assert!(Instant::now() < until, "it does not come");
+        assert!(Instant::now() < until, "timed out waiting for the condition");
         std::thread::sleep(Duration::from_millis(5));
     }
 }
 
-/// The process that wrote its number there.
+/// Waits until the file contains a process id, and returns the id.
 fn process_of(file: PathBuf) -> i32 {
     eventually(|| std::fs::read_to_string(&file).ok()?.trim().parse().ok())
 }
 
-/// One that nobody has waited for yet is dead all the same.
+/// Returns whether the process is running. A zombie counts as dead.
 fn is_alive(process: i32) -> bool {
     match std::fs::read_to_string(format!("/proc/{process}/stat")) {
         Ok(stat) => !stat
@@ -190,13 +189,13 @@ fn is_alive(process: i32) -> bool {
     }
 }
 
-/// Ignores TERM, has a child that does too, and writes down when it last was alive.
+/// A script that ignores SIGTERM, starts a child that ignores it too, and keeps writing the time to `$DIR/alive`.
 const STUBBORN: &str = r#"trap '' TERM
     sh -c 'trap "" TERM; echo $$ > $DIR/child; while :; do sleep 0.02; done' &
     echo $$ > $DIR/command
     while :; do date +%s%N > $DIR/new; mv $DIR/new $DIR/alive; sleep 0.01; done"#;
 
-/// When the command was last alive.
+/// Returns the time that the `STUBBORN` script wrote last.
 fn last_alive(dir: &Path) -> SystemTime {
     let text = std::fs::read_to_string(dir.join("alive")).unwrap();
     UNIX_EPOCH + Duration::from_nanos(text.trim().parse().unwrap())
@@ -239,12 +238,12 @@ fn what_the_command_leaves_in_its_group_ends_with_it() {
     assert!(!is_alive(process_of(dir.path().join("child"))));
 }
 
-/// As a daemon hands it on to what it starts.
+/// A process that is started by a daemon may inherit an ignored SIGCHLD.
 #[test]
 fn who_inherits_that_the_end_of_children_is_ignored_sees_it_all_the_same() {
     let store = Store::start(false, Renewals::Granted);
     store.heard.lock().unwrap().ttl_ms = 10_000;
-    // Not every shell can say it.
+    // Use `env`, because not every shell can ignore SIGCHLD for its children.
     let ended = Command::new("env")
         .args(["--ignore-signal=CHLD", env!("CARGO_BIN_EXE_quorate")])
         .args(["lock", "run", "deploy", "--ttl", "10s", "--endpoints", &store.url])
@@ -260,7 +259,7 @@ fn who_inherits_that_the_end_of_children_is_ignored_sees_it_all_the_same() {
 
 #[test]
 fn a_lock_whose_renewal_fails_after_the_wait_is_given_back() {
-    // The wait took a third of the ttl, and no renewal is answered.
+    // The grant takes more than a third of the ttl, so the lock must be renewed first. No renewal is answered.
     let store = Store::start(false, Renewals::Silent);
     store.heard.lock().unwrap().grant_after = Duration::from_millis(400);
     let dir = TempDir::new().unwrap();
@@ -271,7 +270,7 @@ fn a_lock_whose_renewal_fails_after_the_wait_is_given_back() {
     assert_eq!(String::from_utf8_lossy(&ended.stdout), "");
     assert_eq!(store.requests().last().unwrap(), "DELETE /v1/locks/deploy?token=7");
 
-    // A signal comes while it is being renewed.
+    // The lock is also released if a signal arrives during that renewal.
     let store = Store::start(false, Renewals::Silent);
     {
         let mut heard = store.heard.lock().unwrap();
@@ -363,7 +362,7 @@ fn signals_are_passed_on() {
 fn the_command_dies_with_a_run_that_is_killed() {
     let store = Store::start(false, Renewals::Granted);
     let dir = TempDir::new().unwrap();
-    // Its time is not over for long.
+    // Use a long ttl, so that it cannot be expiry that kills the command.
     store.heard.lock().unwrap().ttl_ms = 600_000;
     let mut running = start_for("10m", &[&store.url], dir.path(), STUBBORN);
     let processes = ["command", "child"].map(|name| process_of(dir.path().join(name)));
@@ -382,7 +381,7 @@ fn the_command_dies_in_time_when_the_run_is_stopped() {
     let process = Pid::from_raw(running.id() as i32);
     kill(process, Signal::SIGSTOP).unwrap();
     eventually(|| (!processes.into_iter().any(is_alive)).then_some(()));
-    // A renewal that was sent before may have been answered just then.
+    // A renewal may have succeeded just before the stop, so allow one full ttl.
     assert!(last_alive(dir.path()) < stopped + Duration::from_secs(1));
     kill(process, Signal::SIGCONT).unwrap();
     let ended = running.wait_with_output().unwrap();

@@ -1,5 +1,5 @@
-//! What the node adds to the rules of locks: it lets time pass by itself, on whoever leads, and it gives up who
-//! waited at a node that is gone.
+//! Tests what the node adds to the lock rules: the leader advances time on its own, and drops the waiters of a dead
+//! node.
 
 use std::time::{Duration, Instant};
 
@@ -43,7 +43,8 @@ async fn shown(node: &Node) -> Lock {
     node.read(lock, Level::Linearizable).await.unwrap()
 }
 
-/// As a handler does: watches, asks this node once it has applied the wait itself, and waits for a hint.
+/// Waits for the result of a lock wait as an HTTP handler does. Once this node has applied the wait, it reads locally
+/// each time the watcher is woken.
 async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait {
     let mut hints = node.core.watch(Topic::Lock(lock));
     let mut applied = node.core.applied.clone();
@@ -60,8 +61,8 @@ async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait 
     tokio::time::timeout_at(soon().into(), followed).await.unwrap()
 }
 
-/// Nobody writes anything while the ttl runs out: the leader ticks, and a waiter at a follower hears of it.
-/// The very first command after the start has to wait for the cluster version, and does.
+/// No client writes while the ttl runs out. The leader proposes a tick, and a waiter on a follower is woken. This also
+/// checks that the first command after the start waits until the cluster version is raised.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn time_passes_by_itself() {
     let cluster = Cluster::start(3).await;
@@ -73,7 +74,7 @@ async fn time_passes_by_itself() {
     let in_vain = wait(first.write(ask(first, 60_000, 100)).await.unwrap());
     assert_eq!(outcome_of(first, in_vain).await, LockWait::Over);
     let LockWait::Granted { token: next, .. } = outcome_of(second, waiting).await else {
-        panic!("the first ttl has come to its end");
+        panic!("the lock must be granted when the first ttl expires");
     };
     assert!(
         before.elapsed() >= Duration::from_millis(2000),
@@ -85,8 +86,8 @@ async fn time_passes_by_itself() {
     cluster.stop().await;
 }
 
-/// Time without a leader does not count: a lock is not lost by a failover. Its waiters, who are at living nodes,
-/// keep their places.
+/// Time without a leader does not count towards a ttl, so a failover does not make a lock expire. Waiters on surviving
+/// nodes keep their places in the queue.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failover_takes_nothing_from_a_ttl() {
     let cluster = Cluster::start(3).await;
@@ -98,7 +99,7 @@ async fn a_failover_takes_nothing_from_a_ttl() {
     let waiting = wait(second.write(ask(second, 60_000, 20_000)).await.unwrap());
     cluster.nodes[leader].stop().await;
     let LockWait::Granted { token: next, .. } = outcome_of(second, waiting).await else {
-        panic!("a waiter at a living node is served");
+        panic!("a waiter on a surviving node must get the lock");
     };
     assert!(next > held);
     assert!(before.elapsed() >= ttl, "{:?}", before.elapsed());
@@ -113,8 +114,8 @@ async fn stop_all_but(cluster: &Cluster, stopped: usize) {
     }
 }
 
-/// A dead node cannot give up who waited there: the leader does, and whoever comes next is not kept waiting for
-/// a ttl of the dead.
+/// A dead node cannot cancel its own waiters, so the leader drops them. Otherwise the next waiter would have to wait a
+/// full ttl for each of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_waited_at_a_dead_node_is_dropped() {
     let cluster = Cluster::start(3).await;
@@ -145,8 +146,8 @@ async fn who_waited_at_a_dead_node_is_dropped() {
     stop_all_but(&cluster, (leader + 1) % 3).await;
 }
 
-/// What a node shows of the time that is left never grows for want of news, and its clock never runs behind what
-/// it has applied.
+/// The remaining ttl that a node reports keeps falling even without new entries, and the node's clock is never behind
+/// the entries that it has applied.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_clock_is_reckoned_on() {
     let cluster = Cluster::start(3).await;

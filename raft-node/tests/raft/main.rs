@@ -1,5 +1,5 @@
-//! openraft on our storage and our network: its own storage suite, and whole clusters in one process
-//! over real sockets and stores in memory.
+//! Tests openraft on our storage and network code. Runs openraft's storage suite, and whole clusters in one process
+//! with real sockets and in-memory stores.
 
 #![allow(clippy::unwrap_used)]
 

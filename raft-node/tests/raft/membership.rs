@@ -1,4 +1,4 @@
-//! Changes of the membership, and what a node needs that was not there from the beginning.
+//! Tests membership changes, and how a new node catches up.
 
 use std::sync::atomic::Ordering;
 
@@ -26,7 +26,7 @@ async fn until_voter(node: &Node, id: u64) {
     .await;
 }
 
-/// A node that was not there from the beginning gets the state as a whole, because the log is cut.
+/// The log has been purged, so the new node needs a snapshot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
     let mut cluster = Cluster::start(3).await;
@@ -38,7 +38,7 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
     }
     for node in &cluster.nodes {
         node.core.take_snapshot().await.unwrap();
-        until("the log is cut", || {
+        until("the log is purged", || {
             node.core
                 .raft
                 .metrics()
@@ -59,13 +59,13 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
         .transfers
         .received_bytes
         .load(Ordering::Relaxed);
-    assert!(received > 0, "it came by a snapshot");
+    assert!(received > 0, "the new node must have received a snapshot");
     cluster.assert_equal_states().await;
     assert_eq!(cluster.nodes[3].last_seq("lobby").await, 200);
 
     let removed = leader as u64 + 1;
     cluster.nodes[3].core.remove_node(removed, soon()).await.unwrap();
-    until("the removed node ends", || {
+    until("the removed node exits", || {
         cluster.nodes[leader].ended.lock().unwrap().clone()
     })
     .await;
@@ -81,7 +81,7 @@ async fn a_node_is_added_by_snapshot_and_the_leader_removes_itself() {
         "{verified:?}"
     );
 
-    // Its id is gone for good.
+    // The id of a removed node can never be used again.
     let again = InitialMember {
         id: removed,
         peer_addr: "127.0.0.1:1".into(),
@@ -112,7 +112,7 @@ async fn a_dead_node_is_replaced_in_one_change() {
         (voters.contains(&4) && !voters.contains(&gone)).then_some(())
     })
     .await;
-    // Asking again for what is done is no error.
+    // Repeating a completed change is not an error.
     let again: Change = asked.add_node(new_node(member, Some(gone)), soon()).await.unwrap();
     assert_eq!(again.step, ChangeStep::Done);
     cluster.nodes[3]
@@ -133,7 +133,7 @@ async fn a_change_that_would_cost_the_quorum_is_refused() {
     let asked = &cluster.nodes[leader].core;
     let (alive, silent) = ((leader + 2) % 3, cluster.nodes[dead].core.book.id);
     let lease = asked.contact.lease();
-    until("the leader misses the dead node", || {
+    until("the dead node's last heartbeat is older than the lease", || {
         let heard = asked.raft.metrics().borrow_watched().heartbeat.clone()?;
         let at = heard.get(&silent).copied().flatten();
         at.is_none_or(|at| openraft::Instant::elapsed(&*at) > lease)
@@ -145,14 +145,14 @@ async fn a_change_that_would_cost_the_quorum_is_refused() {
         matches!(&refused, Err(AdminError::Conflict(why)) if why.contains("quorum")),
         "{refused:?}"
     );
-    // The dead one itself may go: two living voters are left.
+    // The dead node can be removed, because that leaves two live voters.
     asked.remove_node(silent, soon()).await.unwrap();
     assert!(matches!(
         asked.remove_node(9, soon()).await,
         Err(AdminError::NotFound(_))
     ));
     cluster.nodes[alive].write(create_room("lobby")).await.unwrap();
-    // An address that belongs to another node.
+    // A new node cannot use the address of an existing one.
     let twin = NewNode {
         id: 7,
         client_url: "http://elsewhere".into(),

@@ -1,4 +1,4 @@
-//! openraft's storage suite, over RocksDB and over the twins in memory.
+//! Runs openraft's storage suite on the disk stores and on the in-memory stores.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,8 +21,7 @@ use tempfile::TempDir;
 
 fn machine<S: StateStore>(dir: &Path, state: S) -> Machine<S> {
     let metrics = Metrics::new(&Registry::new()).unwrap();
-    // The suite applies entries that it never appended, so the log is said to be on disk as far as
-    // anybody could ask.
+    // The suite applies entries that it never appended, so pretend that the whole log is synced.
     let far = quorate_storage::log::LogId {
         term: u64::MAX,
         leader: u64::MAX,

@@ -1,4 +1,4 @@
-//! The cluster version: when it rises, what it permits, and what a build does that cannot follow.
+//! Tests when the cluster version is raised, what it permits, and what a build does if it does not support the version.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -20,7 +20,8 @@ use raft_node::watchers::Watchers;
 use crate::cluster::{Cluster, create_room, soon, until};
 use crate::membership::new_node;
 
-/// The leader asks all members twice a second at least. That nothing comes of it can only be waited for.
+/// Long enough for several member polls, which happen at least twice a second. Sleeping is the only way to check that
+/// they change nothing.
 const SOME_SURVEYS: Duration = Duration::from_millis(1200);
 
 fn too_new(whose: &str) -> String {
@@ -34,7 +35,7 @@ async fn the_version_rises_once_when_all_nodes_support_it() {
     cluster.at_version(VERSION_MAX).await;
     let status = cluster.nodes[1].core.cluster(soon()).await;
     assert_eq!(status.version, VERSION_MAX);
-    // Nothing is proposed again.
+    // The leader does not propose the upgrade again.
     let index = cluster.nodes[0].core.applied.borrow().index();
     tokio::time::sleep(SOME_SURVEYS).await;
     assert_eq!(cluster.nodes[0].core.applied.borrow().index(), index);
@@ -49,7 +50,7 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
     let mut cluster = Cluster::start_mixed(3, &[3]).await;
     let leader = cluster.leader().await;
     let stranger = cluster.start_stranger(4).await;
-    // Long enough for the leader to ask all members a few times.
+    // Give the leader time to poll all members a few times.
     tokio::time::sleep(SOME_SURVEYS).await;
     let asked = &cluster.nodes[leader].core;
     let refused = asked.add_node(new_node(stranger.clone(), Some(2)), soon()).await;
@@ -61,7 +62,7 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
         "replacing a node in one change needs cluster version 2, and the cluster is at version 1: held back by \
          node 3 (its build supports 1 to 1)"
     );
-    // What version 1 has goes on: the node is added as a further one.
+    // Version 1 features still work, so the node can be added without replacing another.
     asked.add_node(new_node(stranger, None), soon()).await.unwrap();
     until("the node is a voter", || {
         asked.raft.voter_ids().any(|id| id == 4).then_some(())
@@ -70,7 +71,7 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
     cluster.at_version(1).await;
     cluster.assert_equal_states().await;
 
-    // The older one was the last: with it gone the version rises.
+    // Node 3 is the only older node, so removing it lets the version rise.
     if leader == 2 {
         asked.transfer(Some(1), soon()).await.unwrap();
     }
@@ -101,7 +102,7 @@ async fn a_candidate_that_cannot_follow_is_refused_when_it_is_contacted() {
     cluster.stop().await;
 }
 
-/// Nothing raises the version behind a node's back, unless somebody does it by force.
+/// The leader never raises the version beyond what a member supports, so this test proposes the command directly.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_sees_a_version_beyond_its_build_ends_and_the_others_go_on() {
     let mut cluster = Cluster::start_mixed(3, &[3]).await;
@@ -110,10 +111,10 @@ async fn a_node_that_sees_a_version_beyond_its_build_ends_and_the_others_go_on()
         .write(Command::RaiseVersion(RaiseVersion { to: VERSION_MAX }))
         .await
         .unwrap();
-    let reason = until("the older node ends", || cluster.nodes[2].ended.lock().unwrap().clone()).await;
+    let reason = until("the old node exits", || cluster.nodes[2].ended.lock().unwrap().clone()).await;
     assert_eq!(reason, too_new("this build"));
     let gone = cluster.nodes.remove(2);
-    assert_eq!(gone.core.applied.borrow().version, 1, "its state stays as it was");
+    assert_eq!(gone.core.applied.borrow().version, 1, "its state must not change");
     gone.stop().await;
     cluster.nodes[0].write(create_room("lobby")).await.unwrap();
     cluster.at_version(VERSION_MAX).await;
@@ -153,7 +154,7 @@ async fn an_older_build_refuses_newer_data_at_the_start_and_in_a_snapshot() {
     let ended = Arc::new(Mutex::new(None));
 
     let Err(refused) = older_machine(dir.path(), newer.clone(), &ended) else {
-        panic!("it was opened")
+        panic!("the older build opened newer data")
     };
     assert_eq!(refused.to_string(), too_new("this build"));
 
@@ -167,5 +168,5 @@ async fn an_older_build_refuses_newer_data_at_the_start_and_in_a_snapshot() {
         .unwrap_err();
     assert_eq!(refused.to_string(), too_new("this build"));
     assert_eq!(ended.lock().unwrap().clone(), Some(too_new("this build")));
-    assert_eq!(machine.applied_now().borrow().version, 1, "nobody reads it");
+    assert_eq!(machine.applied_now().borrow().version, 1, "the snapshot must not be visible");
 }

@@ -1,4 +1,4 @@
-//! What the rules of Raft promise to writers and readers on every node.
+//! Tests Raft's guarantees to writers and readers on every node.
 
 use futures::future::join_all;
 use quorate_api::replica::{Level, Replica, ReplicaError, WriteOptions};
@@ -8,8 +8,8 @@ use quorate_state_machine::{Caller, Code, GetRoom, NoteAudit, VERSION_MAX};
 
 use crate::cluster::{Cluster, create_room, envelope, send};
 
-/// Writes through all nodes at once: each is applied once, the seqs are dense, many commands share
-/// an entry, several appends are in flight to a peer, and the states are equal byte for byte.
+/// Writes through all nodes at once, which keeps several appends in flight to each peer. Each write must be applied
+/// once, seqs must have no gaps, commands must share entries, and the states must be identical.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn concurrent_writes_through_every_node_are_each_applied_once() {
     let cluster = Cluster::start(3).await;
@@ -32,7 +32,7 @@ async fn concurrent_writes_through_every_node_are_each_applied_once() {
     sorted.sort_unstable();
     assert_eq!(sorted, (1..=count as u64).collect::<Vec<_>>());
 
-    // A read on any node right after sees the last write.
+    // A read on any node immediately sees the last write.
     for node in &cluster.nodes {
         assert_eq!(node.last_seq("r").await, count as u64);
     }
@@ -67,7 +67,7 @@ async fn a_follower_redirects_when_asked_to() {
     cluster.stop().await;
 }
 
-/// Who was refused at a node is told to the audit, also when the node goes down a moment later.
+/// A refused request is still recorded in the audit if the node shuts down a moment later.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_goes_down_writes_nothing_but_what_the_audit_is_told() {
     let cluster = Cluster::start(3).await;
@@ -91,7 +91,7 @@ async fn a_node_that_goes_down_writes_nothing_but_what_the_audit_is_told() {
     cluster.stop().await;
 }
 
-/// A leader that goes down on purpose hands over first: no election time-out passes.
+/// A leader that shuts down gracefully hands over first, so the others need not wait for an election time-out.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn leadership_is_handed_over() {
     let cluster = Cluster::start(3).await;
@@ -100,7 +100,7 @@ async fn leadership_is_handed_over() {
     cluster.nodes[old].core.hand_over().await;
     let new = cluster.leader().await;
     assert_ne!(new, old);
-    // The node that led before forwards like any follower.
+    // The former leader forwards writes like any follower.
     cluster.nodes[old].write(send("r", "after".into())).await.unwrap();
     cluster.assert_equal_states().await;
     cluster.stop().await;
@@ -135,7 +135,7 @@ async fn a_leader_without_a_majority_acknowledges_nothing() {
     );
     assert!(
         std::time::Instant::now() < deadline + std::time::Duration::from_secs(1),
-        "it took longer than it was given"
+        "the write overran its deadline"
     );
 
     let room = || GetRoom { room: "r".into() };

@@ -1,5 +1,5 @@
-//! What applying an entry of sends takes without a disk: decoding, the rules, and the rows that come of it. Every node does
-//! that for every message, so it is much of what a cluster costs.
+//! Measures applying an entry of sends without a disk: decoding, running the rules, and building the rows. Every node
+//! does this for every message, so it is a large part of a cluster's CPU cost.
 //!
 //! ```text
 //! cargo bench --locked -p quorate-apply-bench
@@ -11,18 +11,18 @@ use quorate_state_machine::{
     NewMessage, Outcome, Overlay, PackedEntry, RoomKind, RowCache, SendMessages, SpaceId, apply, journal,
 };
 
-/// As `quorate bench send` has them.
+/// These sizes match those of `quorate bench send`.
 const ROOMS: usize = 10;
 const MEMBERS: usize = 8;
 const TEXT_BYTES: usize = 256;
-/// Sends of an entry: of one client, and about those of 64 clients, 256 clients, and 1,024 in flight over WebSockets.
+/// Sends per entry. These are typical for 1, 64 and 256 clients, and for 1,024 sends in flight over WebSockets.
 const ENTRIES: [usize; 4] = [1, 26, 77, 300];
 const META: EntryMeta = EntryMeta {
     elapsed_ms: 1000,
     wall_ms: 1_700_000_000_000,
 };
 
-/// What makes a send safe to repeat.
+/// The mechanism that makes a send safe to retry.
 #[derive(Clone, Copy)]
 enum Repeated {
     No,
@@ -49,7 +49,7 @@ fn envelope(caller: Caller, command: Command) -> Envelope {
     }
 }
 
-/// Users, and rooms of which all are members.
+/// Returns a state in which every user is a member of every room.
 fn rooms() -> Memory {
     let users = (0..MEMBERS).map(|number| {
         Command::CreateUser(CreateUser {
@@ -72,7 +72,7 @@ fn rooms() -> Memory {
     let mut memory = Memory::new();
     let mut state = Overlay::new(memory.snapshot());
     for command in users.chain(rooms) {
-        let made = apply(&mut state, META, envelope(Caller::Root, command)).expect("the state is whole");
+        let made = apply(&mut state, META, envelope(Caller::Root, command)).expect("the state is intact");
         assert!(made.response.is_ok(), "{:?}", made.response);
     }
     memory.write(state.into_changes());
@@ -104,16 +104,16 @@ fn send(number: usize, repeated: Repeated) -> Vec<u8> {
     envelope.encode()
 }
 
-/// As a node does it, but for the write of the changes.
+/// Applies an entry as a node does, except that the changes are not written.
 fn apply_entry(view: MemoryView, cache: RowCache, entry: &[u8]) -> (Vec<Outcome>, usize, RowCache) {
-    let entry = PackedEntry::decode(entry).expect("it is an entry");
+    let entry = PackedEntry::decode(entry).expect("the entry is valid");
     let mut state = Overlay::with_cache(view, cache);
     let outcomes = entry.commands.iter().map(|command| {
-        let envelope = Envelope::decode(command).expect("it is a command");
-        apply(&mut state, entry.meta, envelope).expect("the state is whole")
+        let envelope = Envelope::decode(command).expect("the command is valid");
+        apply(&mut state, entry.meta, envelope).expect("the state is intact")
     });
     let outcomes: Vec<Outcome> = outcomes.collect();
-    journal::record(&mut state, SpaceId::MAIN, &outcomes).expect("the state is whole");
+    journal::record(&mut state, SpaceId::MAIN, &outcomes).expect("the state is intact");
     let (changes, cache) = state.into_changes_and_cache();
     (outcomes, changes.len(), cache)
 }
@@ -133,7 +133,7 @@ fn sends(criterion: &mut Criterion) {
                 commands: commands.iter().map(Vec::as_slice).collect(),
             };
             let entry = entry.encode();
-            // What the entries before have read is known, as it is on a node.
+            // Warm the row cache, as earlier entries do on a node.
             let (outcomes, _, cache) = apply_entry(memory.snapshot(), RowCache::default(), &entry);
             assert!(outcomes.iter().all(|outcome| outcome.response.is_ok()));
             group.throughput(Throughput::Elements(size as u64));

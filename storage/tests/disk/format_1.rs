@@ -1,7 +1,8 @@
-//! Directories of nodes of format 1 open with this build, and hold what they held.
+//! Tests that this build opens the data directories of format 1 nodes and finds the same contents.
 //!
-//! `whole` has its log from the first entry on. `from-snapshot` began with a snapshot, so that its log does not; its
-//! rows are the same. What they hold stands as text beside the tests of the state machine, which says what it means.
+//! `whole` has its log from the first entry on. `from-snapshot` began with a snapshot, so its log starts later, but it
+//! has the same rows. The expected entries and rows are text files in the state machine's tests, which check their
+//! meaning.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -19,7 +20,7 @@ fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/format-1")
 }
 
-/// What the tests of the state machine read too.
+/// Returns the directory of the fixtures that are shared with the state machine's tests.
 fn meaning() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("state-machine/tests/format-1")
 }
@@ -28,7 +29,7 @@ fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// A node's stores, opened as its start does, over a copy: opening them writes.
+/// A node's stores, opened as at start-up. They are opened from a copy, because opening writes to them.
 struct Opened {
     dir: NodeDir,
     log: DiskLog,
@@ -69,7 +70,7 @@ impl Opened {
         self.log.read(first, last + 1, usize::MAX).unwrap()
     }
 
-    /// Whose it is, and how far it is.
+    /// Returns the node's identity, vote, log ids and state hash as text.
     fn summary(&self) -> String {
         let shown = |id: Option<LogId>| id.map_or("none".to_owned(), |id| id.to_string());
         let (identity, log) = (self.dir.identity(), self.log.state());
@@ -106,7 +107,7 @@ impl Opened {
     }
 }
 
-/// `UPDATE_SCRIPTS=1` writes what was found: for the files of a new format.
+/// Asserts that the file contains `found`. `UPDATE_SCRIPTS=1` writes the file instead, to record a new format.
 fn assert_is(file: &Path, found: &str) {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() {
         return std::fs::write(file, found).unwrap();

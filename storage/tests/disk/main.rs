@@ -1,4 +1,4 @@
-//! The stores from outside, over files that builds of earlier formats left behind.
+//! Tests the stores through their public API, on files written by builds of earlier formats.
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! Every bound of a socket, what happens at it, and that nobody else notices.
+//! Tests what happens at each limit of a WebSocket, and that other clients are not affected.
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ async fn beyond_the_bound_of_requests_a_socket_is_not_read_and_loses_nothing() {
         socket.send(&n.to_string(), "a").await;
     }
     until(|| writes(&node) == before + 3).await;
-    // What another does takes longer than reading one more frame would.
+    // A ping on another socket gives the node enough time to read one more frame, if it were going to.
     other.is_alive().await;
     assert_eq!(writes(&node), before + 3);
     node.replica.hold(false);
@@ -117,7 +117,7 @@ async fn a_socket_is_a_connection_and_outlives_what_is_idle() {
     .await;
     let mut socket = Socket::open(&node, &[]).await;
     node.until_metric("quorate_http_connections 2").await;
-    // Connections that ask nothing are cut meanwhile.
+    // Wait until the node has closed an idle HTTP connection. The WebSocket must outlive it.
     let mut idle = node.connect().await;
     assert_eq!(crate::sockets::read_to_end(&mut idle).await, "");
     socket.is_alive().await;
@@ -164,7 +164,7 @@ async fn who_does_not_take_his_answers_is_cut_and_nobody_else_notices() {
     let node = Served::start(|limits| limits.slow_consumer_after = SHORT).await;
     node.room().await;
     let mut slow = Socket::open(&node, &[]).await;
-    // Each is answered with some 600 bytes, which nobody takes; he can not even ask without end.
+    // Each frame gets a response of about 600 bytes, which the client never reads. Its sends must eventually fail.
     let garbage = async {
         let text = "x".repeat(400);
         while slow.stream.send(Message::text(text.clone())).await.is_ok() {}
@@ -186,7 +186,7 @@ async fn who_is_silent_is_asked_and_who_does_not_answer_is_cut() {
     let node = Served::start(|limits| limits.socket_ping_interval = SHORT).await;
     let _dead = Socket::open(&node, &[]).await;
     let mut living = Socket::open(&node, &[]).await;
-    // To read is to answer pings.
+    // The client library answers pings while it reads.
     let mut pings = 0;
     while pings < 5 {
         match in_time(living.stream.next()).await.unwrap().unwrap() {
@@ -206,7 +206,7 @@ async fn a_frame_that_drips_is_cut() {
     let node = Served::start(|limits| limits.body_window = SHORT).await;
     let mut socket = Socket::open(&node, &[]).await;
     let mut other = Socket::open(&node, &[]).await;
-    // The head of a frame of 65,535 bytes, then a byte now and then.
+    // Send the header of a frame of 65,535 bytes, and then the payload slowly, one byte at a time.
     let raw = socket.stream.get_mut();
     raw.write_all(&[0x81, 0xfe, 0xff, 0xff, 0, 0, 0, 0]).await.unwrap();
     let mut drops = tokio::time::interval(SHORT / 10);
@@ -236,18 +236,18 @@ async fn what_arrives_of_frames_counts_against_all_bodies() {
     frame.extend((1_u64 << 20).to_be_bytes());
     frame.extend([0; 4]);
     frame.resize(300 << 10, b'x');
-    // It may be cut while it writes.
+    // The node may close the connection during this write.
     let _ = socket.stream.get_mut().write_all(&frame).await;
     assert_eq!(socket.closed().await, close(1013, "overloaded"));
     other.is_alive().await;
 }
 
-/// Large requests have room for one such frame and its buffer, but not for a second buffer.
+/// The budget for large requests covers one such frame and its buffer, but not a second buffer.
 #[tokio::test]
 async fn a_socket_gives_the_buffer_of_a_long_frame_back() {
     let node = Served::start(|limits| limits.bodies_bytes_max = 600 << 10).await;
     let ping = format!(r#"{{"id":"p","type":"ping"}}{}"#, " ".repeat(200 << 10));
-    // A mask of zeros changes nothing.
+    // The mask is all zeros, so the payload can be sent unchanged.
     let frame = [
         &[0x81, 0xff][..],
         &(ping.len() as u64).to_be_bytes(),
@@ -292,7 +292,7 @@ async fn a_shutdown_does_not_wait_for_ever() {
     let mut socket = Socket::open(&node, &[]).await;
     node.replica.hold(true);
     socket.send("1", "a").await;
-    // And one who does not read at all.
+    // Add a client that never reads.
     let _silent = Socket::open(&node, &[]).await;
     node.stop.cancel();
     assert_eq!(socket.closed().await, close(1001, "shutting_down"));

@@ -1,11 +1,11 @@
-//! The feed over the same socket that sends.
+//! Tests following the user feed on a socket that also sends messages.
 
 use serde_json::{Value, json};
 
 use super::{Socket, problem};
 use crate::sockets::Served;
 
-/// The next event that is no bookmark: its name and data.
+/// Returns the name and data of the next event that is not a bookmark.
 async fn event(socket: &mut Socket) -> (String, Value) {
     loop {
         let frame = socket.hear().await;
@@ -45,7 +45,7 @@ async fn one_socket_sends_and_follows() {
         (&sent["seq"], &sent["position"])
     );
 
-    // From an earlier position the same comes again, on any socket.
+    // Following from an earlier position replays the same events, even on another socket.
     let mut other = Socket::open(&node, &[("x-quorate-user", "ann")]).await;
     let again = json!({"id": "f", "type": "follow", "position": began["position"]});
     assert_eq!(other.ask(again).await["position"], began["position"]);
@@ -53,7 +53,8 @@ async fn one_socket_sends_and_follows() {
     assert_eq!(event(&mut other).await.1, heard["data"]);
 }
 
-/// Each step fills the caller's share, so the next one comes only if a socket gives its share back.
+/// Each page of the backlog fills the caller's share of the response budget, so the next page can only be read after a
+/// socket has released its share.
 #[tokio::test]
 async fn sockets_with_a_backlog_take_turns_and_get_all_of_it() {
     let node = Served::start(|limits| limits.answers_bytes_max = 1 << 20).await;
@@ -79,7 +80,7 @@ async fn sockets_with_a_backlog_take_turns_and_get_all_of_it() {
     tokio::join!(follow(), follow());
 }
 
-/// The largest event there is: each character takes six in JSON.
+/// This is the largest possible event, because each control character takes six bytes in JSON.
 #[tokio::test]
 async fn a_text_of_control_characters_is_told_too() {
     let node = Served::start(|_| ()).await;

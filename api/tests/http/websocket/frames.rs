@@ -1,5 +1,5 @@
-//! Frames that are none: each gets its error, changes nothing, and the socket goes on, as long as it is still a
-//! WebSocket.
+//! Tests invalid frames. Each gets an error and changes nothing. The socket stays open unless the frame is too large or
+//! violates the WebSocket protocol.
 
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
@@ -31,7 +31,7 @@ async fn a_frame_that_cannot_be_read_is_refused_and_the_socket_goes_on() {
         let answer = socket.hear().await;
         let problem = problem(&answer, id, "bad_request");
         assert_eq!(problem["outcome"], "not_applied", "{text}");
-        // The document does not say that other fields are refused.
+        // The OpenAPI document must reject the frame too, except that it does not forbid unknown fields.
         if let Ok(frame) = serde_json::from_str::<Value>(text)
             && frame.get("nonsense").is_none()
         {
@@ -49,7 +49,7 @@ async fn a_frame_that_cannot_be_read_is_refused_and_the_socket_goes_on() {
     assert_eq!(
         node.replica.writes.lock().unwrap().len(),
         writes,
-        "something came to the replica"
+        "an invalid frame reached the replica"
     );
     socket.is_alive().await;
     node.until_metric(r#"requests_total{method="other",route="/v1/ws",status="400"} 11"#)
@@ -92,7 +92,7 @@ async fn a_frame_beyond_the_bound_ends_the_socket_after_what_was_at_work_is_answ
 async fn a_frame_in_parts_is_one_and_its_bound_is_that_of_the_whole() {
     let node = Served::start(|limits| limits.body_bytes_max = 1000).await;
     node.room().await;
-    // FIN is not set: text, then a continuation, each masked with zeros.
+    // Builds one fragment of a text message, masked with zeros. Only the last fragment has FIN set.
     let part = |first: bool, last: bool, text: &str| {
         let opcode = u8::from(first) | if last { 0x80 } else { 0 };
         let mut bytes = vec![opcode, 0x80 | 126];
@@ -104,7 +104,7 @@ async fn a_frame_in_parts_is_one_and_its_bound_is_that_of_the_whole() {
     let mut socket = Socket::open(&node, &[]).await;
     let raw = socket.stream.get_mut();
     raw.write_all(&part(true, false, r#"{"id":"1","#)).await.unwrap();
-    // A ping between the parts.
+    // Send a ping between the fragments.
     raw.write_all(&[0x89, 0x80, 0, 0, 0, 0]).await.unwrap();
     raw.write_all(&part(false, true, r#""type":"ping"}"#)).await.unwrap();
     let pong = loop {
@@ -126,7 +126,7 @@ async fn a_frame_in_parts_is_one_and_its_bound_is_that_of_the_whole() {
 async fn what_is_no_websocket_ends_it() {
     let node = Served::start(|_| ()).await;
     for (bytes, code) in [
-        // Not masked, a reserved bit, a continuation of nothing, an unknown kind, half a letter.
+        // In order: no mask, a reserved bit, a continuation without a start, an unknown opcode, and truncated UTF-8.
         (&[0x81, 0x00][..], 1002),
         (&[0xc1, 0x80, 0, 0, 0, 0], 1002),
         (&[0x80, 0x80, 0, 0, 0, 0], 1002),
@@ -153,7 +153,7 @@ async fn a_client_may_close_and_nobody_waits_for_it() {
     assert_eq!(
         socket.closed().await,
         None,
-        "the answer to a close without a code has none"
+        "a close frame without a code must be answered without a code"
     );
     node.until_metric(r#"requests_in_flight{class="sockets"} 0"#).await;
     node.until_metric(r#"requests_in_flight{class="writes"} 0"#).await;

@@ -1,4 +1,4 @@
-//! A send over a socket and one over HTTP are the same: answers, refusals, replays.
+//! Tests that a send over a WebSocket gets the same responses, refusals and replays as a send over HTTP.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::{Socket, problem};
 use crate::caller::Node;
 use crate::sockets::Served;
 
-/// The node's HTTP side, over the same state.
+/// Starts a server with two users and two rooms. Also returns an in-process HTTP node over the same state.
 async fn furnished() -> (Served, Node) {
     let served = Served::start(|_| ()).await;
     let node = Node::over(served.replica.clone(), quorate_api::ApiConfig::default());
@@ -89,7 +89,7 @@ async fn many_in_flight_are_answered_by_their_ids_as_they_are_done() {
     for n in 0..100 {
         socket.send(&format!("m{n}"), &format!("text {n}")).await;
     }
-    // The later question is answered before.
+    // A later ping is answered while the sends are still pending.
     socket.is_alive().await;
     served.replica.hold(false);
     let mut seqs = BTreeMap::new();
@@ -176,7 +176,7 @@ async fn a_key_holds_for_both_doors_and_remembers_refusals() {
     problem(&socket.ask(other).await, "3", "idempotency_mismatch");
 }
 
-/// What both doors say of it, but for what belongs to the door.
+/// Returns the problem without the fields that differ between HTTP and WebSocket.
 fn told(problem: &Value) -> Value {
     let mut told = problem.clone();
     let fields = told.as_object_mut().unwrap();
@@ -185,7 +185,7 @@ fn told(problem: &Value) -> Value {
     told
 }
 
-/// Who sends what to which room, and headers with the fields that stand for them.
+/// The user, the room, the body, and extra headers as (name, header value, value of the equivalent frame field).
 type Case = (
     &'static str,
     &'static str,
@@ -281,7 +281,7 @@ async fn what_the_cluster_cannot_do_is_told_with_its_outcome_and_the_socket_stay
         );
         assert_eq!(answer["problem"]["retry_after_ms"].as_u64(), retry_after_ms, "{error}");
     }
-    // A follower forwards: nobody is sent elsewhere.
+    // No write may ask for a redirect, because a follower forwards writes from a socket.
     assert!(
         served
             .replica
@@ -309,7 +309,7 @@ async fn a_time_out_is_each_sends_own() {
     assert_eq!(socket.hear().await["id"], "slow");
 }
 
-/// Which requests met a defect is seen in the log of the node; the others on the socket go on.
+/// The test replica panics on a request whose id ends in `panic`. Other requests on the socket are not affected.
 #[tokio::test]
 async fn a_defect_costs_one_answer() {
     let (served, _) = furnished().await;

@@ -1,4 +1,4 @@
-//! Who may open a socket, as whom he then sends, and for how long.
+//! Tests WebSocket authentication: who may open a socket, which user its sends belong to, and when access ends.
 
 use quorate_api::{Accounts, ApiConfig, RootToken};
 use serde_json::{Value, json};
@@ -68,7 +68,8 @@ async fn a_token_comes_in_a_header_or_as_a_subprotocol() {
         for (headers, expected) in [
             (&[("sec-websocket-protocol", unknown.as_str())][..], &unauthenticated),
             (&[("sec-websocket-protocol", "quorate.v1, bearer.")], &unauthenticated),
-            // Any page could else be root where nobody signs in.
+            // An `Origin` header requires a token. Otherwise any web page could act as root on a node with open
+            // authentication.
             (&[page], &unauthenticated),
             (&[page, ("x-quorate-user", "ann")], &unauthenticated),
             (
@@ -108,7 +109,7 @@ async fn the_end_of_a_session_ends_its_socket_after_what_was_at_work_is_answered
     let mut root = Socket::open(&node, &[("authorization", &format!("Bearer {ROOT_TOKEN}"))]).await;
     node.replica.hold_outcomes(true);
     socket.send("1", "hi").await;
-    // Signed out with the answer on its way: that waits too, but it is applied.
+    // Sign out while the send's response is held back. The sign-out's response is held back too, but it is applied.
     let head = "DELETE /v1/sessions/current HTTP/1.1\r\nhost: q\r\nauthorization: ";
     let mut signing_out = node.connect().await;
     while node
@@ -136,9 +137,8 @@ async fn the_end_of_a_session_ends_its_socket_after_what_was_at_work_is_answered
 }
 
 impl Socket {
-    /// Lets outcomes go once the socket has noticed; the answer comes before the end.
+    /// Releases the held outcomes, expects the response to the pending send, and returns the close code and reason.
     async fn hear_until_closed(&mut self, node: &Served) -> Option<(u16, String)> {
-        // Frames are not read any more once it has: a ping is the proof.
         node.replica.hold_outcomes(false);
         let answer = self.hear().await;
         assert_eq!(

@@ -1,4 +1,4 @@
-//! What happens at the bounds that only much data reaches.
+//! Tests the limits that take a lot of data to reach.
 
 use quorate_state_machine::apply::{Deleted, Response};
 use quorate_state_machine::codec::Since;
@@ -34,18 +34,18 @@ fn all_done(world: &mut World, commands: &[Envelope]) {
 
 type Way = fn(&World, Caller, Position) -> Answered<NewsPage>;
 
-/// Page by page.
+/// Reads the user's whole feed after a revision, page by page.
 fn everything(world: &World, way: Way, user: &str, after: Revision) -> Vec<News> {
     let mut position = Position::after(Epoch::FIRST, SpaceId::MAIN, after);
     let mut told = Vec::new();
     loop {
         let page = way(world, Caller::User(user.to_owned()), position).answer.unwrap();
-        // One change is not cut, unless it is a batch.
+        // A page may exceed its limit, because a change is never split unless it is a batch.
         assert!(page.news.len() < 256 + 300, "{}", page.news.len());
-        // How somebody looks, the two ways tell differently.
+        // Skip profile events, because the two feed queries report them differently.
         let told_alike = |news: &News| !matches!(news.body, NewsBody::Profile(_) | NewsBody::AllProfiles);
         told.extend(page.news.into_iter().filter(told_alike));
-        assert_ne!(page.next, position, "it goes on");
+        assert_ne!(page.next, position, "the position must advance");
         position = page.next;
         if !page.more {
             return told;
@@ -71,7 +71,7 @@ fn a_feed_comes_in_pages_by_either_way() {
     };
     all_done(&mut world, &(0..ROOMS).map(room).collect::<Vec<_>>());
     let begun = world.query(Caller::Root, GetPosition).revision;
-    // A batch of several pages, many small ones, and one change that tells something in every room.
+    // Write batches that span several pages, many small sends, and a rename that emits an event in every room.
     all_done(&mut world, &[send(1, 1000), send(2, 1000), send(1, 1)]);
     all_done(&mut world, &(0..900).map(|n| send(n % ROOMS, 1)).collect::<Vec<_>>());
     let rename = UpdateUser {
@@ -112,7 +112,7 @@ fn whoever_comes_back_begins_with_the_summary() {
     );
     let begun = world.query(Caller::Root, GetPosition).revision;
     all_done(&mut world, &[member(false)]);
-    // More than a page.
+    // Send more than one page of messages while the user is not a member.
     all_done(&mut world, &say(300));
     all_done(&mut world, &[member(true)]);
     all_done(&mut world, &say(1));
@@ -208,8 +208,8 @@ fn a_user_in_very_many_rooms_leaves_some_before_he_is_deleted() {
     assert_eq!(outcome.events.len(), MEMBERSHIPS_ENDED_MAX);
 }
 
-/// A deleted room leaves index rows of the members beyond the bound: nobody sees them, also not when
-/// there is a room of that name again, and they do not stand in the way of anything.
+/// Deleting a room leaves the index rows of members beyond the limit behind. Those rows must stay invisible, even after
+/// a new room takes the same name, and must not block other commands.
 #[test]
 fn a_very_large_room_is_deleted_for_all_of_its_members() {
     let mut world = World::default();
@@ -233,11 +233,11 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
         &mut world,
         &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
     );
-    // Name, room, tail, all members, the feed (creation and every joining), and the index but for one row.
+    // Deleted rows: name, room, tail, all members, the feed (creation and each join), and all index rows but one.
     let members = names.len();
     assert_eq!(world.memory.len(), rows - (3 + members + (1 + members) + (members - 1)));
     assert_eq!(rooms_of(&world, last), ["small"]);
-    // A page that skips the row goes on behind it.
+    // A page that skips the leftover row continues after it.
     all_done(&mut world, &[create_room("tiny".to_owned(), vec![last.clone()])]);
     let one = ListRooms {
         all: false,
@@ -266,7 +266,7 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
     assert_eq!(big.answer.unwrap().member_count, 1);
 }
 
-/// Two patches that are allowed each must not add up to attributes that are not.
+/// Two patches that are each within the size limit must not add up to attributes that exceed it.
 #[test]
 fn attributes_stay_bounded_however_often_they_are_patched() {
     let mut world = World::default();
@@ -293,8 +293,8 @@ fn attributes_stay_bounded_however_often_they_are_patched() {
     all_done(&mut world, &[patch("a", 1), patch("b", ATTRIBUTES_BYTES_MAX / 2)]);
 }
 
-/// A message keeps a bounded number of earlier texts. Another edit is refused; the last text again is none, and
-/// redacting it still works.
+/// A message keeps a limited number of earlier texts, and further edits are refused. An edit that repeats the current
+/// text does not count, and redaction still works.
 #[test]
 fn a_message_is_edited_so_many_times_and_no_more() {
     let mut world = World::default();
@@ -336,7 +336,7 @@ fn a_message_is_edited_so_many_times_and_no_more() {
     all_done(&mut world, &[redact]);
 }
 
-/// The hundred-and-first is refused, and one that is there already is not a new one.
+/// The 101st reaction or pin is refused. Repeating an existing one is still allowed.
 #[test]
 fn a_message_takes_a_hundred_reactions_and_a_room_a_hundred_pins() {
     let mut world = World::default();
@@ -377,8 +377,8 @@ fn a_message_takes_a_hundred_reactions_and_a_room_a_hundred_pins() {
     assert_eq!((refused(react(7).into()), refused(pin(7).into())), (None, None));
 }
 
-/// Programs put what they show into the attributes of messages. Nodes of before cluster version 4 refuse long ones when
-/// they apply them, and so does every node until then.
+/// Programs store their display data in message attributes. Builds from before cluster version 4 refuse long attributes
+/// when applying them, so every node must do the same until the cluster reaches version 4.
 #[test]
 fn attributes_of_a_message_are_as_long_as_a_text_once_every_node_takes_them() {
     let mut world = World::default();

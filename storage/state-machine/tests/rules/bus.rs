@@ -1,5 +1,5 @@
-//! Records, services, elections and transactions in scripts; and what scripts cannot show of them: bounds, who is woken, the
-//! stored clock, and a restore.
+//! Script verbs for records, services, elections and transactions. Also tests what scripts cannot show: limits, which
+//! watchers are woken, the stored clock, and a restore.
 
 use quorate_state_machine::apply::Response;
 use quorate_state_machine::changes::ChangeKind;
@@ -66,7 +66,8 @@ pub(crate) fn command(verb: &str, part: &mut Part) -> Option<Command> {
     })
 }
 
-/// `txn | if record stock tea rev=3 | if user ada | put-record … | else | send …`. A condition without `rev` means absent.
+/// Parses a line like `txn | if record stock tea rev=3 | if user ada | put-record … | else | send …`. A condition
+/// without `rev` requires that its subject is absent.
 pub(crate) fn transact(parts: &mut [Part], parse: impl Fn(&str, &mut Part) -> Command) -> Command {
     let (mut conditions, mut branches) = (Vec::new(), vec![Vec::new()]);
     for part in parts {
@@ -191,7 +192,7 @@ pub(crate) fn transacted(done: &Transacted) -> String {
     format!("{branch} rev={} [{}]", done.rev, results.join(" | "))
 }
 
-/// A store that has the bus.
+/// Returns an empty store at cluster version 4, which supports the bus.
 pub(crate) fn world() -> World {
     let mut world = World::default();
     run(&mut world, 0, "raise-version 4").response.unwrap();
@@ -206,7 +207,7 @@ pub(crate) fn stands(world: &World) -> Standing {
     standing(&world.memory, SpaceId::MAIN).unwrap()
 }
 
-/// Returns the topics that were woken.
+/// Applies ticks at `at_ms` until nothing more is due, and returns the topics that were woken.
 pub(crate) fn sweep(world: &mut World, at_ms: u64) -> Vec<Topic> {
     let mut topics = Vec::new();
     while stands(world).next_expiry_ms.is_some_and(|next_ms| next_ms <= at_ms) {
@@ -267,7 +268,7 @@ fn instances_and_candidates_are_bounded() {
         assert!(outcomes.iter().all(|outcome| outcome.response.is_ok()));
         let refused = run(&mut world, 0, &put(max)).response.unwrap_err();
         assert_eq!(refused.code, Code::RateLimited);
-        // Those that are there go on, and those that expire make room.
+        // At the limit, existing entries can still be renewed, and expired entries free their slots.
         run(&mut world, 500, &put(0)).response.unwrap();
         sweep(&mut world, 1000);
         run(&mut world, 1000, &put(max)).response.unwrap();
@@ -278,7 +279,7 @@ fn instances_and_candidates_are_bounded() {
 #[test]
 fn after_a_restore_records_still_expire_and_nobody_leads() {
     let mut old = world();
-    // More than one batch of the restore.
+    // Write more records than a restore handles in one batch.
     let all: Vec<_> = (0..1100)
         .map(|n| envelope(&format!("put-record carts {n} 1 ttl={}", 5000 - n)))
         .collect();

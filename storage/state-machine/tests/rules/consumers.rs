@@ -1,4 +1,4 @@
-//! The change feed, consumer groups and hooks: the verbs of their scripts, random histories, and their bounds.
+//! Script verbs, random histories and limit tests for the change feed, consumer groups and hooks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ use crate::scripts::{commands, word};
 use crate::show;
 use crate::world::{World, root, say};
 
-/// `hook:NAME`, or a group's name.
+/// Parses `hook:NAME` as a hook, and any other word as the name of a group.
 fn queue(part: &mut Part) -> Queue {
     let name = word(part);
     name.strip_prefix("hook:").map_or(Queue::group(&name), Queue::hook)
@@ -236,7 +236,7 @@ fn info(info: &QueueInfo) -> String {
     )
 }
 
-/// A store with the rooms `a`, `b` and `c`, and the further commands.
+/// Returns a store with the rooms `a`, `b` and `c`, after applying the script lines in `further`.
 fn store(further: &str) -> World {
     let rooms = "create-room a public\ncreate-room b public\ncreate-room c public";
     let mut world = World::default();
@@ -278,7 +278,7 @@ fn queue_info(world: &World, queue: Queue) -> Box<QueueInfo> {
     world.query(Caller::Root, GetQueue { queue }).answer.unwrap()
 }
 
-/// The feed from its start, in pages.
+/// Reads the whole change feed in pages of `limit`.
 fn feed(world: &World, limit: u32) -> Vec<Item> {
     let (mut from, mut all) = (Start::Oldest, Vec::new());
     loop {
@@ -303,7 +303,7 @@ enum Step {
         member: usize,
         max: u32,
     },
-    /// The member works off so many of its deliveries. It may then fail at the next one, or die.
+    /// The member processes up to `count` of its deliveries. Depending on `then`, it may then die or fail the rest.
     Work {
         member: usize,
         count: usize,
@@ -323,11 +323,11 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What the members of a group have seen.
+/// The deliveries that the members of a group have received.
 #[derive(Default)]
 struct Members {
     holding: [Vec<Delivery>; 3],
-    /// Each change once, when it was first worked on.
+    /// The processed changes, each listed once, in the order in which they were first processed.
     done: Vec<Item>,
     attempts: BTreeMap<String, u32>,
 }
@@ -357,7 +357,7 @@ impl Members {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 100, rng_seed: RngSeed::Fixed(33), ..ProptestConfig::default() })]
 
-    /// Members are slow, fail and die, and commands share entries of the log with sends.
+    /// Members may be slow, fail or die, and their commands share log entries with sends.
     #[test]
     fn a_group_gets_every_change_in_the_order_of_its_room(
         entries in prop::collection::vec(prop::collection::vec(step(), 1..4), 1..40),
@@ -399,7 +399,7 @@ proptest! {
                 }
             }
         }
-        // All die. A new member takes what is left, whenever a look says that it is worth it.
+        // All members die. A new member takes the remaining changes for as long as `Peek` says that there are any.
         members.holding = Default::default();
         meta.elapsed_ms += 1000;
         loop {
@@ -422,7 +422,7 @@ proptest! {
         prop_assert_eq!((info.pending, info.counters.acked), (0, expected.len() as u64));
         prop_assert_eq!(info.counters.delivered, u64::from(delivered));
         prop_assert_eq!(info.counters.redelivered, u64::from(delivered) - expected.len() as u64);
-        // These sorts keep the order inside each room.
+        // These sorts are stable, so they keep the order within each room.
         expected.sort_by_key(Item::room);
         members.done.sort_by_key(Item::room);
         prop_assert_eq!(members.done, expected);
@@ -458,7 +458,7 @@ fn the_oldest_dead_letter_makes_room() {
     let sends = commands(&format!("raise-version 4\n{rooms}{sends}---")).split_off(101);
     let sends: Vec<Envelope> = sends.into_iter().map(|(_, send)| send).collect();
     let mut taker = 0;
-    // Each round sends 400 messages, and fails at all of them.
+    // Each round sends 400 messages and fails all of their deliveries.
     for _ in 0..DEAD_MAX / 400 + 1 {
         world.entry(EntryMeta::default(), &sends);
         for _ in 0..4 {
@@ -477,7 +477,7 @@ fn the_oldest_dead_letter_makes_room() {
         limit: 1,
     };
     let oldest = world.query(Caller::Root, oldest).answer.unwrap().items[0].item;
-    // 103 rooms, the group, and the first round.
+    // The first 204 revisions are 103 rooms, the group, and the 100 batches of the first round.
     assert_eq!(oldest.position.to_string(), "1.1.205.1");
 }
 

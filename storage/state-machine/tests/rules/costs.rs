@@ -1,4 +1,4 @@
-//! What an operation reads and writes does not grow with the room.
+//! Tests that the number of rows that an operation reads and writes does not grow with the size of the room.
 
 use std::cell::Cell;
 
@@ -18,7 +18,7 @@ use quorate_state_machine::{
 use crate::scripts;
 use crate::world::World;
 
-/// Counts what is read.
+/// A view that counts its reads.
 struct Counting {
     view: MemoryView,
     gets: Cell<usize>,
@@ -86,7 +86,7 @@ fn send(caller: Caller, messages: usize) -> Envelope {
     )
 }
 
-/// A group of 300 members with so many messages.
+/// Returns a store with one room of 300 members and `batches` times 1,000 messages.
 fn world(batches: u64) -> World {
     let mut world = World::default();
     let meta = |now_ms| EntryMeta {
@@ -131,21 +131,21 @@ fn a_send_costs_the_same_in_a_long_room() {
                 .response
                 .is_ok()
         );
-        // Counters, cluster version, caller, room, membership, tail, client id.
+        // Reads: counters, cluster version, caller, room, membership, tail and client id.
         assert_eq!((counting.gets.get(), counting.pairs.get()), (7, 0));
-        // The next one of the same entry asks the base for nothing but its client id.
+        // A second send in the same entry reads only its client id from the base view.
         let mut second = send(caller, 1);
         if let Command::SendMessages(SendMessages { messages, .. }) = &mut second.command {
             messages[0].client_id = Some("other".to_owned());
         }
         apply(&mut state, EntryMeta::default(), second).unwrap();
         assert_eq!((counting.gets.get(), counting.pairs.get()), (8, 0));
-        // Counters and tail once; message and client id twice.
+        // Writes: counters and tail once, message and client id twice.
         assert_eq!(state.into_changes().len(), 6);
     }
 }
 
-/// The first edit of a message, one after many others, and a redaction that takes all of them away.
+/// Covers the first edit of a message, an edit after many others, and a redaction that removes all earlier texts.
 #[test]
 fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
     for (batches, edits) in [(1, 0), (1, 1), (20, 1), (20, 400)] {
@@ -177,10 +177,10 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .response
                 .is_ok()
         );
-        // Counters, cluster version, whether there is an audit, room, its tail, message; the text before the last, if
-        // there is one.
+        // Reads: counters, cluster version, whether there is an audit, room, tail and message. A scan also reads the
+        // newest earlier text, if there is one.
         assert_eq!((counting.gets.get(), counting.pairs.get()), (6, edits.min(1) as usize));
-        // Counters, message, earlier text, feed, tail.
+        // Writes: counters, message, earlier text, feed and tail.
         assert_eq!(state.into_changes().len(), 5);
 
         let counting = Counting::new(&world);
@@ -194,7 +194,7 @@ fn an_edit_costs_the_same_in_a_long_room_and_after_many_edits() {
                 .is_ok()
         );
         assert_eq!((counting.gets.get(), counting.pairs.get()), (6, edits.min(1) as usize));
-        // Counters, message, feed, tail, and one range of earlier texts.
+        // Writes: counters, message, feed, tail, and one range deletion of earlier texts.
         assert_eq!(state.into_changes().len(), 4 + edits.min(1) as usize);
     }
 }
@@ -235,7 +235,8 @@ fn a_page_costs_the_same_in_a_long_room() {
         index: 500,
         ..position(10)
     };
-    // What is asked, and how many single rows it may read: four, and for a search 2·log2(20,000) more.
+    // Each query has a limit on point reads and a limit on scanned rows. Four point reads are always allowed, plus
+    // 2·log2(20,000) for each binary search.
     type Question<'a> = Box<dyn Fn(&Counting) + 'a>;
     let questions: [(&str, Question<'_>, usize, usize); 7] = [
         ("newest", Box::new(|view| page(Page::Newest, view)), 4, 50),
@@ -267,7 +268,8 @@ fn a_page_costs_the_same_in_a_long_room() {
     }
 }
 
-/// A room of `ida` and `max` with the threads 1 and 2, after these lines. Each is done so many times, in one entry.
+/// Returns a store with a room of `ida` and `max` and the threads 1 and 2, after applying `lines`. Each line is
+/// repeated the given number of times within one entry.
 pub(crate) fn threads(lines: &[(&str, usize)]) -> World {
     let mut world = World::default();
     let room = [
@@ -285,7 +287,7 @@ pub(crate) fn threads(lines: &[(&str, usize)]) -> World {
     world
 }
 
-/// The rows that a command reads, and its answer.
+/// Returns the number of rows that a command reads, and its response.
 fn cost(world: &World, line: &str) -> (usize, Response) {
     let counting = Counting::new(world);
     let outcome = apply(
@@ -390,7 +392,7 @@ fn a_page_of_large_records_reads_few_beyond_its_end() {
     assert_eq!(rows_read(100), rows_read(300));
 }
 
-/// Released nodes do so, and all nodes must store the same.
+/// Released builds have this limit, and it must stay because all nodes must store the same rows.
 #[test]
 fn an_answer_clears_mentions_only_among_the_newest_thousand() {
     for (own, newer_elsewhere, left) in [(1, 999, 0), (1, 1000, 1), (70, 950, 20), (1003, 0, 3)] {

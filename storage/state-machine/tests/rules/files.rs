@@ -1,4 +1,4 @@
-//! Files in numbers that no script reaches.
+//! Tests files in quantities that are too large for a script.
 
 use std::ops::Range;
 
@@ -17,7 +17,7 @@ pub(crate) fn id(number: u128) -> FileId {
     FileId(number.to_be_bytes())
 }
 
-/// The content stands for its own digest.
+/// Returns a command that adds a file. The digest is just the content, padded to 32 bytes.
 pub(crate) fn upload(number: u128, content: &str, quota_bytes: u64) -> Command {
     let digest = Digest(format!("{content:32}").into_bytes().try_into().unwrap());
     let content = Content {
@@ -46,7 +46,7 @@ pub(crate) fn get(number: u128) -> GetFile {
     }
 }
 
-/// Read one by one, as a node that goes on where it was.
+/// Returns the stored contents. Reads them one at a time, like a node that resumes from a cursor.
 pub(crate) fn kept(world: &World) -> Vec<String> {
     let (mut all, mut after) = (Vec::new(), Revision(0));
     while let Some((since, content)) = contents::after(&world.memory, SpaceId::MAIN, after, 1).unwrap().pop() {
@@ -74,7 +74,7 @@ fn send(room: u32, files: Range<u128>) -> Envelope {
     }))
 }
 
-/// Rooms and files are called by their numbers. The first room names all files.
+/// Returns a store whose rooms and files are named by number. Every file is attached to a message in room 0.
 fn furnished(rooms: u32, files: u128) -> World {
     let room = |room: u32| {
         Command::CreateRoom(CreateRoom {

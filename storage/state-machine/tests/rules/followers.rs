@@ -1,4 +1,4 @@
-//! Who waits for changes of the feed is woken by all that it wants, and hardly by anything else.
+//! Tests that a reader of the change feed is woken by every change that it wants, and only rarely by other changes.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -26,7 +26,7 @@ fn wakes(outcome: &Outcome, watched: &[Topic]) -> bool {
     outcome.topics().any(|topic| watched.contains(&topic))
 }
 
-/// The recorded log has every command.
+/// Uses the recorded log, because it contains every command.
 #[test]
 fn every_change_of_the_feed_wakes_its_topics() {
     let mut kinds = BTreeSet::new();

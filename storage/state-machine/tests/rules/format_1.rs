@@ -1,5 +1,5 @@
-//! What a build of format 1 has written is read whole and means what it meant, whatever this build writes itself.
-//! README.md in `tests/format-1` says how the files were made.
+//! Tests that this build reads all data of a format 1 build with the same meaning, whichever format it writes itself.
+//! README.md in `tests/format-1` explains how the files were made.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ fn text(name: &str) -> String {
     std::fs::read_to_string(file(name)).unwrap()
 }
 
-/// The state as its rows were stored.
+/// Returns the state built from the recorded rows.
 fn stored() -> World {
     let pair = |line: &str| {
         let (key, value) = line.split_once(' ').unwrap();
@@ -29,7 +29,7 @@ fn stored() -> World {
     World::of(rows.restore())
 }
 
-/// The entries of the log that hold commands, each with its log id.
+/// Returns the log entries that hold commands, each with its log id.
 fn entries() -> Vec<(String, Vec<u8>)> {
     let entry = |line: &str| {
         let (id, payload) = line.split_once(' ').unwrap();
@@ -44,7 +44,7 @@ fn envelopes(packed: &PackedEntry<'_>) -> Vec<Envelope> {
     decoded.collect()
 }
 
-/// Asks for everything that can be asked, and then goes on with the state.
+/// Runs the script `answers.txt`, which makes every kind of query and then applies further commands.
 fn answers(world: World) -> String {
     run(&text("answers.txt"), world)
 }
@@ -71,7 +71,7 @@ fn commands_do_what_they_did() {
     assert_same(&differences);
 }
 
-/// Under its idempotency key a command is answered from the row that the old build has left.
+/// A command that is repeated with its idempotency key is answered from the row that the old build stored.
 #[test]
 fn keys_are_known_again() {
     let mut told = String::new();
@@ -94,7 +94,7 @@ fn keys_are_known_again() {
     assert_same(&differs(&file("keys.txt"), &told));
 }
 
-/// What a leader of the old build answers to a follower of this one.
+/// Decodes the outcomes that a leader of the old build would send to a follower of this build.
 #[test]
 fn outcomes_say_what_they_said() {
     let mut told = String::new();

@@ -1,4 +1,5 @@
-//! The indexes of cluster version 5 change no answer, whenever the version was raised, and leave no rows behind.
+//! Tests that the indexes of cluster version 5 change no query result and leave no rows behind, no matter when the
+//! version is raised.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,7 @@ use crate::world::World;
 
 const RAISE: &str = "raise-version 5";
 
-/// The whole feed, in small pages.
+/// Reads the whole change feed in small pages.
 fn feed(world: &World, events: Option<BTreeSet<ChangeKind>>) -> Vec<Item> {
     let (mut from, mut all) = (Start::Oldest, Vec::new());
     loop {
@@ -36,7 +37,7 @@ fn feed(world: &World, events: Option<BTreeSet<ChangeKind>>) -> Vec<Item> {
 fn a_reader_of_some_kinds_misses_nothing() {
     let mut world = threads(&[("bus-group g kinds=pin,record", 1)]);
     let send = envelope("send r x");
-    // Each round has an odd number of revisions, so the wanted changes come to lie at every place of a block.
+    // Each round has an odd number of revisions, so the wanted changes fall on every offset within an index block.
     for round in 0..140 {
         if round == 5 {
             run(&mut world, 0, RAISE).response.unwrap();
@@ -79,7 +80,7 @@ fn a_reader_of_some_kinds_misses_nothing() {
 
 #[test]
 fn mentions_in_threads_count_the_same_whenever_the_version_is_raised() {
-    // Each line with the mentions that `max` has after it. The first message is number 3.
+    // Each line is paired with the number of mentions that `max` has after it. The first message gets seq 3.
     let lines = [
         ("@ida send r a thread=1 mentions=max", 1),
         ("@ida send r b thread=2 mentions=max", 2),

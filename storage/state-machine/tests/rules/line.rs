@@ -1,5 +1,5 @@
-//! One line of a script: `[@caller] verb word … name=value …`. Values with spaces stand in quotes,
-//! with the escapes of Rust; `"x"*70000` repeats. `|` separates the messages of a batch.
+//! Parses one line of a script: `[@caller] verb word … name=value …`. Values with spaces are quoted and use Rust's
+//! escapes. `"x"*70000` repeats a string, and `|` separates the messages of a batch.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ pub(crate) struct Line {
     pub(crate) parts: Vec<Part>,
 }
 
-/// What stands between two `|`.
+/// One of the `|`-separated sections of a line.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Part {
     pub(crate) words: Vec<String>,
@@ -18,7 +18,7 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    /// Takes a named value, so that what nobody takes can be complained about.
+    /// Removes and returns a named value. The runner reports any values that are left over.
     pub(crate) fn take(&mut self, name: &str) -> Option<String> {
         self.named.remove(name)
     }
@@ -54,7 +54,7 @@ impl Line {
         while !rest.is_empty() {
             let (name, value, after) = token(rest);
             rest = after.trim_start();
-            // What is said about the whole command may stand anywhere.
+            // Options that apply to the whole command may appear in any part, and are stored in the first.
             let whole = name.is_some_and(|name| OPTIONS.contains(&name));
             let part = if whole {
                 line.parts.first_mut()
@@ -81,7 +81,7 @@ impl Line {
     }
 }
 
-/// The next token: its name if it has one, its value, and what follows.
+/// Parses the next token. Returns its optional name, its value, and the rest of the text.
 fn token(text: &str) -> (Option<&str>, String, &str) {
     let name_end = text
         .find(|c: char| !c.is_ascii_lowercase() && c != '_')

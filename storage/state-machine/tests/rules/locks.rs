@@ -1,5 +1,5 @@
-//! Locks over random histories: what stands in the queue of expiry, the counters and the indexes is what a scan
-//! would find; a lock has one holder at a time and larger and larger tokens; nobody overtakes.
+//! Tests locks over random histories. The expiry queue, counters and indexes must match a full scan. A lock must have
+//! one holder at a time and increasing tokens, and no request may skip the queue.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,14 +24,14 @@ fn locks(world: &World) -> Vec<Lock> {
     world.query(Caller::Root, locks).answer.unwrap().items
 }
 
-/// The rows of locks, by what their keys say.
+/// The lock-related rows of a state, as decoded from their keys.
 #[derive(Default, Debug)]
 struct Rows {
     locks: BTreeSet<LockId>,
     names: usize,
     waiters: BTreeSet<(LockId, Revision)>,
     homes: BTreeSet<(LockId, Revision)>,
-    /// In the queue of expiry: one place for each lock, and one for each who waits.
+    /// The expiry queue's entries for locks. It must have one for each lock and one for each waiter.
     lock_timers: Vec<LockId>,
     waiter_timers: Vec<(LockId, Revision)>,
     first_timer_ms: Option<u64>,
@@ -40,12 +40,12 @@ struct Rows {
 fn rows(world: &World) -> Rows {
     let mut rows = Rows::default();
     for (key, _) in world.memory.snapshot().iter() {
-        match Key::decode(key).expect("every key is one").1 {
+        match Key::decode(key).expect("every key is valid").1 {
             Key::Lock(at::Lock { lock }) => drop(rows.locks.insert(lock)),
             Key::LockName(at::LockName { .. }) => rows.names += 1,
             Key::Waiter(at::Waiter { lock, since }) => drop(rows.waiters.insert((lock, since))),
             Key::HomeWaiter(at::HomeWaiter { lock, since, .. }) => {
-                assert!(rows.homes.insert((lock, since)), "somebody waits at one node");
+                assert!(rows.homes.insert((lock, since)), "a waiter belongs to only one node");
             }
             Key::Expiry(at::Expiry { at_ms, what }) => {
                 rows.first_timer_ms.get_or_insert(at_ms);
@@ -75,7 +75,7 @@ fn ask(lock: String, wait_ms: u64) -> Envelope {
     }))
 }
 
-/// What is due is swept in portions, so that no entry takes long, and nothing of it is passed over.
+/// Expired items are swept in batches, so that no entry takes long. No item may be skipped.
 #[test]
 fn a_sweep_is_bounded_and_goes_on() {
     let mut world = World::default();
@@ -93,10 +93,10 @@ fn a_sweep_is_bounded_and_goes_on() {
     let swept = |more| Ok(Response::Swept(Swept { more }));
     let tick = root(Command::Tick(Tick));
     assert_eq!(world.apply(at(1000), &tick).response, swept(true));
-    // The queue's clock has reached them: they are shown as what they are, swept or not.
+    // The stored clock has reached their expiry, so all locks are shown as free, even those not yet swept.
     assert_eq!(held(&world), 0);
     assert_eq!(world.apply(at(1000), &tick).response, swept(false));
-    assert_eq!(held(&world), 1, "somebody has waited for one of them");
+    assert_eq!(held(&world), 1, "the lock with waiters must be granted");
     assert_eq!(world.apply(at(1000), &tick).response, swept(false));
 
     let gone = root(Command::DropWaiters(DropWaiters { node: 1, except: None }));
@@ -157,16 +157,16 @@ proptest! {
         }
     }
 
-    /// A holder loses a lock only by giving it back, by the end of his time, or because he is gone; and who
-    /// comes next has waited longest.
+    /// A holder loses a lock only by releasing it, by expiry, or by abandoning it. The next holder gets a larger token,
+    /// and is either the caller or a waiter from the queue.
     #[test]
     fn one_holder_and_larger_tokens(entries in history()) {
         let mut world = World::default();
-        // By name: the holder's token and when his time is over, as the answers said.
+        // The holder's token and expiry time by lock name, according to the responses.
         let mut held: BTreeMap<String, (FencingToken, u64)> = BTreeMap::new();
         let mut last: BTreeMap<String, FencingToken> = BTreeMap::new();
         for (meta, command) in entries.iter().flat_map(|(meta, commands)| commands.iter().map(move |c| (meta, c))) {
-            // What changed nothing has not moved the clock.
+            // The clock that this command sees. Earlier commands that changed nothing did not advance the stored clock.
             let clock_ms = standing(&world.memory.snapshot(), SpaceId::MAIN).unwrap().elapsed_ms.max(meta.elapsed_ms);
             let waiting_before: BTreeMap<String, Vec<String>> = locks(&world)
                 .into_iter()
@@ -188,7 +188,7 @@ proptest! {
                     prop_assert_eq!(held.remove(lock).map(|(held, _)| held), Some(*token));
                 }
                 (Command::AbandonLock(AbandonLock { lock, .. }), Ok(_)) => {
-                    // The holder may have been the one who is gone.
+                    // The abandoned request may have held the lock.
                     let shown = locks(&world).into_iter().find(|shown| shown.lock == *lock);
                     let holder = shown.and_then(|shown| shown.holder).map(|holder| holder.token);
                     if held.get(lock).map(|(token, _)| *token) != holder {
@@ -197,7 +197,7 @@ proptest! {
                 }
                 _ => {}
             }
-            // Who waited and holds it now.
+            // Check the locks that were just granted to a waiter.
             for lock in locks(&world) {
                 let Some(holder) = lock.holder else { continue };
                 let known = held.get(&lock.lock).copied();

@@ -1,5 +1,5 @@
-//! The rules from outside, through nothing but `apply` and `query`: scenarios as text (one file a
-//! subject, in `tests/scripts`), and properties over random histories.
+//! Tests the rules only through `apply` and `query`, with text scenarios (one file per subject, in `tests/scripts`) and
+//! with properties over random histories.
 
 #![allow(clippy::unwrap_used)]
 

@@ -1,4 +1,4 @@
-//! A store that begins another life keeps what people have said, and repeats no number.
+//! Tests that a store that begins a new epoch keeps its messages and never reuses an id, revision or token.
 
 use quorate_state_machine::apply::Response;
 use quorate_state_machine::keys::Key;
@@ -11,7 +11,7 @@ use quorate_state_machine::{
 
 use crate::world::{PASSWORD_HASH, World, create_user, root, say};
 
-/// In 2027.
+/// The start of the new epoch in microseconds of Unix time. It is in 2027.
 const BEGINS_US: u64 = 1_800_000_000_123_456;
 const SESSION: TokenHash = TokenHash([7; 32]);
 const PASSWORD_TOKEN: TokenHash = TokenHash([8; 32]);
@@ -57,7 +57,7 @@ fn token(response: Result<Response, Code>) -> FencingToken {
     }
 }
 
-/// Two people with a room, a session, a held lock and somebody who waits for it.
+/// Returns a store with two users, a room, a session, and a held lock with one waiter.
 fn furnished() -> World {
     let mut world = World::default();
     let all = [
@@ -113,7 +113,7 @@ fn what_was_said_stays_and_numbers_go_on_from_the_time() {
 
     let (messages, _) = world.page(Caller::Root, "tea", Page::Newest, 10).answer.unwrap();
     assert_eq!(messages[0].text.as_deref(), Some("hello"));
-    // It was sent already.
+    // The idempotency key survives, so this retry adds no message.
     let again = keyed("once", say("tea", "hello"));
     apply(&mut world, &again).unwrap();
     apply(&mut world, &say("tea", "and on")).unwrap();
@@ -131,7 +131,7 @@ fn what_was_said_stays_and_numbers_go_on_from_the_time() {
     assert_eq!(refused.code, Code::PositionExpired);
     let position = Position::after(now.epoch, SpaceId::MAIN, now.revision);
     let changes = world.query(Caller::Root, after(position)).answer.unwrap();
-    assert_eq!(changes.items.len(), 1, "only what was said since");
+    assert_eq!(changes.items.len(), 1, "only the message of the new epoch");
 
     apply(&mut world, &create_user("eve")).unwrap();
     let eve = world.query(Caller::Root, GetUser { user: "eve".to_owned() });
@@ -151,7 +151,7 @@ fn sessions_and_locks_end_and_tokens_grow() {
         token: PASSWORD_TOKEN,
     };
     assert!(!matches!(world.query(Caller::Root, may).answer, Ok(true)));
-    // Whoever waited is told so under his key, and the lock is free.
+    // The waiter's retry under its idempotency key is refused, but a new request gets the lock.
     let waited = apply(&mut world, &keyed("wait", acquire("deploy", "ann", 60_000)));
     assert_eq!(waited.unwrap_err(), Code::LockHeld);
     let granted = token(apply(&mut world, &acquire("deploy", "ann", 0)));
@@ -177,7 +177,7 @@ fn sessions_and_locks_end_and_tokens_grow() {
 fn the_same_time_gives_the_same_bytes_and_a_later_one_other_numbers() {
     let old = furnished();
     assert_eq!(begin_anew(&old, BEGINS_US).hash(), begin_anew(&old, BEGINS_US).hash());
-    // The first life goes on for a while, and then the backup is restored once more.
+    // Restoring the same backup again later must not reuse the ids and revisions of the first restore.
     let numbers = |begins_us| {
         let mut world = begin_anew(&old, begins_us);
         let room = CreateRoom {
@@ -196,7 +196,7 @@ fn the_same_time_gives_the_same_bytes_and_a_later_one_other_numbers() {
     assert_eq!(second, (RoomId(BEGINS_US + 1_000_000), Revision(BEGINS_US + 1_000_001)));
 }
 
-/// A machine whose battery is empty believes that it is 1970.
+/// A machine whose clock battery is empty reports a time in 1970.
 #[test]
 fn nothing_goes_back_with_a_wrong_clock() {
     let first = begin_anew(&furnished(), BEGINS_US);

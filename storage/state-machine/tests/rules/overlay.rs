@@ -1,5 +1,5 @@
-//! An overlay is the same as writing at once: whatever is put, deleted and taken back, it reads as
-//! a state does that was written directly, and leaves the changes that make its base that state.
+//! Tests an overlay against a model that is written directly. After any puts, deletes and rollbacks, both must read the
+//! same, and writing the overlay's changes to its base must give the model.
 
 use proptest::prelude::*;
 use quorate_state_machine::view::Pair;
@@ -22,7 +22,7 @@ enum Step {
     },
 }
 
-/// Few and short keys, so that everything meets everything.
+/// Generates keys from a small set, so that operations often collide.
 fn key() -> impl Strategy<Value = Vec<u8>> {
     proptest::collection::vec(0..4u8, 0..3)
 }
@@ -41,14 +41,15 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What an overlay leaves, and the model of it.
+/// The changes and cache that an overlay produced, and the expected state.
 struct Left {
     changes: Vec<Change>,
     cache: RowCache,
     model: Memory,
 }
 
-/// Runs the steps over both; the overlay lies on `base`, which holds what `model` does.
+/// Runs the steps on both `model` and an overlay over `base`, and compares all reads. `base` must equal `model` at
+/// first.
 fn same<V: View>(base: V, cache: RowCache, mut model: Memory, steps: Vec<Step>) -> Result<Left, TestCaseError> {
     let mut overlay = Overlay::with_cache(base, cache);
     let mut savepoints = Vec::new();
@@ -90,7 +91,7 @@ fn same<V: View>(base: V, cache: RowCache, mut model: Memory, steps: Vec<Step>) 
                 }
                 prop_assert_eq!(&overlay.get_once(&key).unwrap(), &expected);
                 prop_assert_eq!(&overlay.get(&key).unwrap(), &expected);
-                prop_assert_eq!(&overlay.get(&key).unwrap(), &expected, "remembered");
+                prop_assert_eq!(&overlay.get(&key).unwrap(), &expected, "cached read");
             }
             Step::Scan {
                 from,
@@ -109,7 +110,7 @@ fn same<V: View>(base: V, cache: RowCache, mut model: Memory, steps: Vec<Step>) 
     Ok(Left { changes, cache, model })
 }
 
-/// What is shown of a range, one after the other.
+/// Collects the pairs that `visit` yields for a range.
 fn visited(view: &dyn View, from: &[u8], to: &[u8], reverse: bool, limit: usize) -> Vec<Pair> {
     let mut pairs = Vec::new();
     view.visit(from, to, reverse, limit, &mut |key, value| {
@@ -143,7 +144,7 @@ proptest! {
         let mut remembered = RowCache::default();
         for steps in entries {
             let Left { changes, cache, model } = same(base.snapshot(), remembered, base.clone(), steps)?;
-            // One change for each key, and ranges before what is written into them.
+            // Each key has at most one change. Range deletions must come before the writes into their range.
             let written: Vec<&Vec<u8>> = changes
                 .iter()
                 .filter_map(|change| match change {
@@ -154,12 +155,13 @@ proptest! {
             prop_assert!(written.is_sorted_by(|a, b| a < b));
             base.write(changes);
             prop_assert_eq!(&base, &model);
-            // What was read in this entry is known in the next.
+            // Carry the row cache over to the next entry.
             remembered = cache;
         }
     }
 
-    /// Also what is too large to be remembered any more, and what is more than is remembered.
+    /// The row cache must stay correct for values that are too large to cache, and when there are more rows than it
+    /// holds.
     #[test]
     fn what_is_remembered_is_what_is_there(
         writes in proptest::collection::vec((0..6000u16, prop_oneof![Just(0), Just(10), Just(2000)]), 0..40),
@@ -204,7 +206,7 @@ proptest! {
                 _ => {}
             }
         }
-        // Also as a trait object: the state may be RocksDB or memory.
+        // Use a trait object as the base, because the state may be in RocksDB or in memory.
         let view: &dyn View = &overlay;
         same(view, RowCache::default(), model, above)?;
     }

@@ -1,5 +1,5 @@
-//! What holds for every history. A failing one is printed, shrunk, and kept in a file beside the
-//! tests from which it is run again.
+//! Tests properties that hold for every history. A failing history is shrunk and printed, and its seed is saved in
+//! `tests/proptest-regressions`, so that later runs repeat it.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ fn run(world: &mut World, entries: &[Entry]) -> Vec<Outcome> {
         .collect()
 }
 
-/// Somebody who follows all that concerns him.
+/// A model of a client that follows a user's feed.
 #[derive(Clone)]
 struct Follower {
     user: UserId,
@@ -35,17 +35,17 @@ struct Follower {
     begun: Position,
     position: Position,
     rooms: BTreeMap<String, Followed>,
-    /// As they were when he began.
+    /// The rooms as they were when the client began to follow.
     first: BTreeMap<String, Followed>,
 }
 
 #[derive(Clone)]
 struct Followed {
-    /// The room's last seq when he began.
+    /// The room's last seq when the client began to follow it.
     begun: Seq,
-    /// What he was told since.
+    /// The message texts that the client has received since then.
     told: BTreeMap<Seq, Option<String>>,
-    /// As he reckons from what he is told, and the count of the last message that he knows.
+    /// The unread counts that the client derives from events. `count` is the count of the last message that it knows.
     unread: Unread,
     count: u64,
 }
@@ -60,7 +60,7 @@ impl Followed {
         }
     }
 
-    /// As docs/API.md says it.
+    /// Updates the unread counts for a new message, following the rules in docs/API.md.
     fn count(&mut self, message: &Message, user: UserId, is_called: bool) {
         let counts = message.count.0 > self.count;
         self.count = self.count.max(message.count.0);
@@ -113,7 +113,7 @@ impl Follower {
     fn go_on(&mut self, world: &World, caller: Caller) {
         let page = world.news(caller.clone(), self.position).answer.unwrap();
         assert!(!page.more);
-        // From behind each event the rest comes.
+        // Resuming after any event must return exactly the remaining events.
         for (n, news) in page.news.iter().enumerate() {
             let rest = world.news(caller.clone(), news.position).answer.unwrap();
             assert_eq!((&rest.news[..], rest.next), (&page.news[n + 1..], page.next));
@@ -149,7 +149,7 @@ impl Follower {
                     };
                     followed.count(message, self.user, is_called);
                 }
-                // He may hear of a room before he hears that he is in it.
+                // A room's events may arrive before the event that says that the user has joined it.
                 if let Some(followed) = self.rooms.get_mut(&room)
                     && message.seq > followed.begun
                 {
@@ -166,7 +166,8 @@ impl Follower {
     }
 }
 
-/// A message keeps the names that people had.
+/// Zeroes the mention count if a user was renamed. Messages keep the old names, so the model cannot count mentions
+/// then.
 fn but_mentions(unread: Unread, renamed: bool) -> Unread {
     match renamed {
         true => Unread { mentions: 0, ..unread },
@@ -174,7 +175,7 @@ fn but_mentions(unread: Unread, renamed: bool) -> Unread {
     }
 }
 
-/// What the routes say.
+/// Returns the caller's unread counts by room, as the API reports them.
 fn unread_of(world: &World, caller: &Caller, renamed: bool) -> BTreeMap<String, Unread> {
     let Memberships { rooms, .. } = world.query(caller.clone(), ListMemberships).answer.unwrap();
     let summaries = world.query(caller.clone(), GetSummaries { rooms }).answer.unwrap();
@@ -184,14 +185,14 @@ fn unread_of(world: &World, caller: &Caller, renamed: bool) -> BTreeMap<String, 
     unread.collect()
 }
 
-/// What each room tells, in its order, and what concerns the reader alone.
+/// Groups feed events by room, keeping their order. Private events are listed under the empty name.
 pub(crate) fn by_room(news: &[News]) -> BTreeMap<String, Vec<String>> {
     let mut told: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for news in news {
         let room = match &news.body {
             NewsBody::Room { room, .. } => room.as_str(),
             NewsBody::Joined { summary, .. } => summary.room.room.as_str(),
-            // Whoever comes late hears only the last.
+            // Skip these kinds, because a reader that is behind gets only the latest of them.
             NewsBody::Receipt { .. } | NewsBody::Unread { .. } | NewsBody::Profile(_) | NewsBody::AllProfiles => {
                 continue;
             }
@@ -229,7 +230,7 @@ fn room(world: &World, name: &str) -> Option<Room> {
         .ok()
 }
 
-/// The room's messages, collected in pages of three.
+/// Returns all messages of the room, read in pages of three.
 fn messages(world: &World, name: &str) -> Vec<Message> {
     let mut all: Vec<Message> = Vec::new();
     loop {
@@ -243,7 +244,7 @@ fn messages(world: &World, name: &str) -> Vec<Message> {
     }
 }
 
-/// Everything after the cursor, collected by calls of at most `limit`.
+/// Returns all of the room's changes after the cursor, read in pages of `limit`, and the final position.
 fn changes(world: &World, name: &str, cursor: RoomCursor, limit: u32) -> (Vec<RoomChange>, Position) {
     let mut all = Vec::new();
     let mut after = cursor;
@@ -260,12 +261,12 @@ fn changes(world: &World, name: &str, cursor: RoomCursor, limit: u32) -> (Vec<Ro
         if !more {
             return (all, next);
         }
-        assert_ne!(after, RoomCursor::After(next), "the stream goes on");
+        assert_ne!(after, RoomCursor::After(next), "the position must advance");
         after = RoomCursor::After(next);
     }
 }
 
-/// The names in a list that is one page.
+/// Returns the names in a list, which must fit on one page.
 fn all<T>(listed: Result<Listed<T>, Rejection>, name: impl Fn(T) -> String) -> Vec<String> {
     let listed = listed.unwrap();
     assert_eq!(listed.next, None);
@@ -303,7 +304,7 @@ proptest! {
 
     #[test]
     fn replicas_agree_and_entry_boundaries_do_not_matter(mut entries in history()) {
-        // Receipts of one entry share a revision on purpose, so each entry keeps only its first.
+        // Receipts in one entry share a revision by design, so keep only the first receipt command of each entry.
         for (_, commands) in &mut entries {
             let mut has_receipt = false;
             commands.retain(|it| !matches!(it.command, Command::PutReceipts(_)) || !std::mem::replace(&mut has_receipt, true));
@@ -317,7 +318,7 @@ proptest! {
                 n += 1;
             }
         }
-        // The journal has a row an entry, and says the same.
+        // The journal has one row per entry, so compare its contents instead of its rows.
         prop_assert_eq!(journal_of(&whole), journal_of(&single));
         prop_assert_eq!(without_journal(&whole), without_journal(&single));
     }
@@ -329,7 +330,7 @@ proptest! {
         let revisions: Vec<u64> = journal_of(&world).iter().map(|change| change.rev.0).collect();
         let last = world.query(Caller::Root, GetPosition).revision.0;
         prop_assert_eq!(&revisions, &(1..=last).collect::<Vec<_>>());
-        // A reader can go on after each of them.
+        // A reader can resume after any revision.
         let after = after.index(revisions.len() + 1);
         let page = journal::after(&world.memory, SpaceId::MAIN, at(after as u64), 3).unwrap().unwrap();
         let page: Vec<u64> = page.iter().map(|change| change.rev.0).collect();
@@ -358,7 +359,7 @@ proptest! {
         let outcomes = run(&mut all, &entries);
         let mut first = World::default();
         let before = run(&mut first, &entries[..cut]);
-        // A snapshot travels as pairs.
+        // A snapshot is transferred as key-value pairs.
         let view = first.memory.snapshot();
         let pairs: Vec<_> = view.iter().map(|(key, value)| (key.to_vec(), value.to_vec())).collect();
         let mut rest = World::of(pairs.into_iter().collect::<MemoryView>().restore());
@@ -381,7 +382,7 @@ proptest! {
             {
                 continue;
             }
-            // Unless he deleted himself: then he is nobody.
+            // If the command deleted its own caller, the retry is unauthenticated instead of replayed.
             let caller_lives = world.query(command.caller.clone(), GetPosition).answer.is_ok();
             let again = world.apply(*meta, command);
             prop_assert_eq!(&world.memory, &before, "{:?}", command);
@@ -403,8 +404,8 @@ proptest! {
             let outcome = world.apply(*meta, command);
             if outcome.revision == revision {
                 prop_assert!(outcome.events.is_empty());
-                // The cluster version, and when to look for what expires, is about the store itself: clients
-                // see no change.
+                // The cluster version and the next expiry time are internal. They may change without a revision,
+                // because clients cannot see them.
                 let unseen = matches!(command.command, Command::RaiseVersion(RaiseVersion { .. }) | Command::Tick(Tick));
                 prop_assert!(before == world.memory || command.idempotency.is_some() || unseen);
             } else {
@@ -419,7 +420,7 @@ proptest! {
             let messages = messages(&world, name);
             let seqs: Vec<u64> = messages.iter().map(|message| message.seq.0).collect();
             prop_assert_eq!(seqs, (1..=room.last_seq.0).collect::<Vec<_>>());
-            // A stream places each message at the change that made it, whatever has become of it since.
+            // A stream lists each message at the revision that created it, even if it was edited or redacted later.
             let (made, _) = changes(&world, name, RoomCursor::AfterSeq(Seq(0)), 500);
             let made: Vec<Revision> = made.iter().map(|item| item.position.revision).collect();
             prop_assert_eq!(made.len(), messages.len());
@@ -431,7 +432,7 @@ proptest! {
                 prop_assert!(message.rev >= made);
                 prop_assert!(message.rev <= revision);
             }
-            // A client id of a sender stands at one message; a new user of the name is another sender.
+            // A sender's client id identifies at most one message. A new user with the same name is a different sender.
             let mut ids: Vec<_> = messages
                 .iter()
                 .filter_map(|message| Some((&message.sender, message.client_id.as_ref()?)))
@@ -467,9 +468,9 @@ proptest! {
     #[test]
     fn a_stream_can_be_cut_anywhere(entries in prop_oneof![history(), talk()], limit in 1..4u32) {
         let mut world = World::default();
-        // Each room is followed by a reader who asks after every entry, and starts again when it is another one.
+        // Each room has a reader that polls after every entry, and starts over if the room has been recreated.
         let mut readers: Vec<Option<(u64, Vec<RoomChange>, Position)>> = vec![None; ROOMS.len()];
-        // What became of messages, in the order in which it was told: rooms, and positions in them.
+        // The room id and revision of each edit and redaction, in the order of their events.
         let mut motions: Vec<(u64, Revision)> = Vec::new();
         for (meta, commands) in &entries {
             let told = world.entry(*meta, commands).into_iter().flat_map(|outcome| outcome.events);
@@ -488,7 +489,8 @@ proptest! {
                     }
                     _ => {
                         let (items, next) = changes(&world, name, RoomCursor::AfterSeq(Seq(0)), limit);
-                        // What is replayed first are messages; events that lie between them may come too when it takes several calls.
+                        // Keep only the messages of the first replay. If it takes several pages, other events may
+                        // appear too.
                         let items = items.into_iter().filter(is_message).collect();
                         *reader = Some((room.id.0, items, next));
                         motions.retain(|(moved, _)| *moved != room.id.0);
@@ -498,7 +500,7 @@ proptest! {
         }
         for (name, reader) in ROOMS.iter().zip(readers) {
             let Some((id, seen, _)) = reader else { continue };
-            // Each message came once, in order; and whoever follows the edits and redactions has what is stored.
+            // Each message arrived once and in order. Applying the edits and redactions gives the stored messages.
             let mut streamed: Vec<&Message> = Vec::new();
             for item in &seen {
                 match &item.body {
@@ -514,12 +516,12 @@ proptest! {
             }
             let stored = messages(&world, name);
             prop_assert_eq!(streamed, stored.iter().collect::<Vec<_>>());
-            // Each edit and redaction came once.
+            // Each edit and redaction arrived once.
             let came: Vec<Revision> = seen.iter().filter(|item| is_motion(item)).map(|item| item.position.revision).collect();
             let told: Vec<Revision> = motions.iter().filter(|(room, _)| *room == id).map(|(_, rev)| *rev).collect();
             prop_assert_eq!(came, told);
             prop_assert!(seen.is_sorted_by(|a, b| key(a.position) < key(b.position)));
-            // From behind each item exactly the rest comes.
+            // Resuming after any item must return exactly the remaining items.
             let (all, end) = changes(&world, name, RoomCursor::AfterSeq(Seq(0)), 500);
             for (n, item) in all.iter().enumerate() {
                 let (rest, next) = changes(&world, name, RoomCursor::After(item.position), limit);
@@ -530,7 +532,7 @@ proptest! {
         }
     }
 
-    /// Whoever begins with an overview and follows his feed, has what the routes would tell him.
+    /// A client that loads an overview and then follows the feed ends up with the same data that queries return.
     #[test]
     fn a_feed_over_an_overview_is_what_there_is(entries in prop_oneof![history(), talk()], patience in 1..5usize) {
         let mut world = World::default();
@@ -561,7 +563,7 @@ proptest! {
         }
         for (name, reader) in readers {
             let caller = Caller::User(name.to_owned());
-            // Whoever comes late is told the same, whichever way he is told.
+            // A reader that catches up late gets the same events from the journal as from the rooms.
             let late = world.news(caller.clone(), reader.begun).answer.unwrap();
             let later = world.news_of_rooms(caller.clone(), reader.begun).answer.unwrap();
             prop_assert_eq!((late.next, late.more), (later.next, later.more));
@@ -572,7 +574,7 @@ proptest! {
             for news in [late.news, later.news] {
                 let mut again = Follower { rooms: reader.first.clone(), ..reader.clone() };
                 news.into_iter().for_each(|news| again.hear(news.body));
-                prop_assert_eq!(again.unread(renamed), unread.clone(), "{} comes late", name);
+                prop_assert_eq!(again.unread(renamed), unread.clone(), "{} catches up", name);
             }
             prop_assert_eq!(reader.unread(renamed), unread, "{}", name);
             for (room, Followed { begun, told, .. }) in reader.rooms {
@@ -586,7 +588,7 @@ proptest! {
     #[test]
     fn earlier_texts_and_the_present_one_are_all_that_was_said(entries in talk(), limit in 1..4u32) {
         let mut world = World::default();
-        // By room and seq: each text with the change that brought it. None: the message is redacted.
+        // Each message's texts with their revisions, by room and seq. `None` if the message is redacted.
         let mut said: BTreeMap<(RoomId, Seq), Option<Texts>> = BTreeMap::new();
         for (meta, command) in entries.iter().flat_map(|(meta, commands)| commands.iter().map(move |c| (meta, c))) {
             let outcome = world.apply(*meta, command);
@@ -599,7 +601,7 @@ proptest! {
                             other => panic!("{other:?}"),
                         };
                         for (seq, message) in seqs.into_iter().zip(messages) {
-                            // A message that was there before is answered, and says what it said.
+                            // A repeated send returns the existing message, which keeps its text.
                             said.entry((room, seq)).or_insert_with(|| Some(vec![(rev, message.text.clone())]));
                         }
                     }
@@ -623,7 +625,7 @@ proptest! {
                 prop_assert_eq!(found.is_empty(), message.redacted_at_ms.is_some());
             }
         }
-        // What is gone has left nothing behind.
+        // No earlier text of a redacted message or a deleted room may remain.
         let view = world.memory.snapshot();
         for (key, _) in view.iter() {
             if let Some((_, Key::MessageRevision(keys::at::MessageRevision { room, seq, .. }))) = Key::decode(key) {
@@ -644,7 +646,7 @@ proptest! {
             let decoded: Vec<_> = unpacked.commands.iter().map(|bytes| Envelope::decode(bytes).unwrap()).collect();
             prop_assert_eq!(decoded, commands);
         }
-        // Cut off, it is an error and no panic.
+        // Decoding a truncated command must return an error and not panic.
         let bytes = lone.encode();
         for end in 0..bytes.len() {
             prop_assert!(Envelope::decode(&bytes[..end]).is_err());
@@ -660,10 +662,10 @@ proptest! {
     }
 }
 
-/// What a message said, each text with the change that brought it.
+/// The texts that a message has had, each with the revision that set it.
 type Texts = Vec<(Revision, String)>;
 
-/// A message's earlier texts, collected in pages.
+/// Returns a message's earlier texts, read in pages of `limit`.
 fn revisions(world: &World, name: &str, seq: Seq, limit: u32) -> Texts {
     let mut all = Vec::new();
     let mut after = None;

@@ -1,4 +1,4 @@
-//! Notifications: the verbs of their script, and what is too large for one.
+//! Script verbs for push notifications, and the tests that are too large for a script.
 
 use std::collections::BTreeSet;
 
@@ -70,7 +70,7 @@ pub(crate) fn query(world: &World, caller: Caller, verb: &str) -> Option<Vec<Str
     })
 }
 
-/// What a leader would send now, and its claim.
+/// Returns the notifications that a leader would send now, and the command that claims them.
 pub(crate) fn round(world: &World) -> (Vec<String>, Option<Command>) {
     let Some(Stretch { claimed, due, end }) = find(world) else {
         return (vec!["no devices".to_owned()], None);
@@ -94,7 +94,8 @@ fn find(world: &World) -> Option<Stretch> {
     world.query(Caller::Root, FindDue { after, through }).answer.unwrap()
 }
 
-/// So many users in the room `tea`, who want all messages; then the further commands.
+/// Returns a store with `users` members of the room `tea` who want notifications for all messages. Then applies the
+/// script lines in `further`.
 fn listening(users: usize, further: &str) -> World {
     let user = |n| format!("create-user u{n}\nput-member tea u{n}\n@u{n} push-device d url=u\n@u{n} push-level all\n");
     let users: String = (0..users).map(user).collect();
@@ -112,8 +113,8 @@ fn claims_that_end_inside_a_message_leave_out_nothing_and_repeat_nothing() {
     let mut world = listening(30, &format!("batch tea {}", ["a"; 300].join(" | ")));
     let mut sent = BTreeSet::new();
     while let Some(stretch) = find(&world).filter(|stretch| stretch.claimed < stretch.end) {
-        assert!(stretch.due.len() < 30 * 300, "one question does not take it all");
-        // The second leader is killed after a few.
+        assert!(stretch.due.len() < 30 * 300, "one query must not return everything");
+        // After the first round, claim only 47 notifications at a time, as if each leader were killed early.
         let few = stretch.due.get(..47).filter(|_| !sent.is_empty());
         let (due, to) = few.map_or((&stretch.due[..], stretch.end), |few| (few, few[46].mark));
         let claimed = world.apply(EntryMeta::default(), &root(claim(stretch.claimed, to)));

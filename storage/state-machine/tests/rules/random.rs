@@ -1,4 +1,4 @@
-//! Random histories: few names, few keys and small numbers, so that commands meet each other.
+//! Generates random histories. They use few names, few keys and small numbers, so that commands often collide.
 
 use proptest::collection::vec;
 use proptest::option;
@@ -13,7 +13,7 @@ use quorate_state_machine::{
     WaiterId,
 };
 
-/// An entry of the log: its clocks and its commands.
+/// A log entry: its clocks and its commands.
 pub(crate) type Entry = (EntryMeta, Vec<Envelope>);
 
 fn user() -> impl Strategy<Value = String> + Clone {
@@ -128,7 +128,7 @@ fn command() -> impl Strategy<Value = Command> {
     ]
 }
 
-/// Two locks, few tokens: those of small revisions, in the first epoch.
+/// Generates commands on two locks. The tokens are those of small revisions in the first epoch.
 fn lock_command() -> impl Strategy<Value = Command> {
     let lock = || "[lm]";
     let token = || (0..60u64).prop_map(|revision| FencingToken::new(Revision(revision)));
@@ -219,7 +219,7 @@ fn asked(
 ) -> impl Strategy<Value = Envelope> {
     let idempotency = option::of(("[1-6]", prop_oneof![8 => Just(0u128), 1 => Just(1u128)]));
     (caller, idempotency, conditions(), command).prop_map(|(caller, idempotency, conditions, command)| {
-        // The fingerprint is that of the command, but now and then a wrong one.
+        // Derive the fingerprint from the command, but occasionally make it wrong.
         let idempotency = idempotency.map(|(key, wrong)| {
             let text = format!("{conditions:?}{command:?}");
             let sum = text
@@ -241,7 +241,7 @@ fn asked(
     })
 }
 
-/// Sometimes the clock passes a day, sometimes a leader's stamp is behind.
+/// Generates an entry's clocks. They sometimes jump by a day, and sometimes go backwards, as with a new leader.
 fn meta() -> impl Strategy<Value = EntryMeta> {
     (
         prop_oneof![4 => 0..5000u64, 1 => 86_000_000..90_000_000u64, 1 => any::<u32>().prop_map(u64::from)],
@@ -250,12 +250,12 @@ fn meta() -> impl Strategy<Value = EntryMeta> {
         .prop_map(|(elapsed_ms, wall_ms)| EntryMeta { elapsed_ms, wall_ms })
 }
 
-/// A history that begins with three users and two rooms.
+/// Generates a history that begins with three users and two rooms.
 pub(crate) fn history() -> impl Strategy<Value = Vec<Entry>> {
     begun(envelope())
 }
 
-/// A history in which most of what happens is that messages are sent, edited and redacted.
+/// Generates a history that mostly sends, edits and redacts messages.
 pub(crate) fn talk() -> impl Strategy<Value = Vec<Entry>> {
     let send = (room(), vec(message(), 1..3)).prop_map(|(room, messages)| {
         Command::SendMessages(SendMessages {
@@ -264,7 +264,7 @@ pub(crate) fn talk() -> impl Strategy<Value = Vec<Entry>> {
             batch: true,
         })
     });
-    // Root may edit everything.
+    // Most commands come from root, because root may edit any message.
     begun(asked(
         prop_oneof![2 => Just(Caller::Root), 1 => caller()],
         prop_oneof![3 => send, 6 => message_command(), 1 => command()],

@@ -1,11 +1,11 @@
-//! A recorded log: some thousand entries that reach every command, refusal and limit, and the state hash that they
-//! give at each cluster version. All nodes of a cluster must make the same bytes of the same log, also while two
-//! builds run side by side. So a change of a rule, a limit, a stored text or a library's character tables that
-//! alters a byte fails here.
+//! Replays a recorded log and compares the state hash at each cluster version with the recorded hash. The log has a few
+//! thousand entries, which cover every command, refusal and limit. All nodes must produce the same bytes from the same
+//! log, even while two builds run side by side. So this test fails if a change to a rule, a limit, a stored text or a
+//! library's character tables alters a stored byte.
 //!
-//! `tests/recorded` has the entries as they lie in a log, a chapter a file, and `hashes.txt`. Each chapter begins
-//! with an empty state. `UPDATE_RECORDED=1` adds chapters (of new scripts, or whose file was deleted) and writes the
-//! hashes of cluster versions that no release has.
+//! `tests/recorded` holds the encoded entries, one file per chapter, and `hashes.txt`. Each chapter begins with an
+//! empty state. `UPDATE_RECORDED=1` records missing chapters (for new scripts or deleted files) and writes the hashes
+//! of unreleased cluster versions.
 
 mod bulk;
 mod chapters;
@@ -25,15 +25,15 @@ use quorate_state_machine::{
 use crate::random::Entry;
 use crate::world::{World, root};
 
-/// The newest cluster version that a release has. Hashes up to here never change.
+/// The newest released cluster version. The hashes up to and including this version must never change.
 const RELEASED: u32 = 4;
 
 const WHAT_TO_DO: &str = "
-The same log now makes another state, so nodes of two builds would differ during an upgrade.
-- If you did not mean to change what is stored, undo it. Look at limits, texts of refusals, and new versions of crates.
-- If you did, let the new rule begin with a new cluster version (storage/state-machine/src/version.rs), and leave the
+The same log now produces a different state, so nodes of two builds would differ during an upgrade.
+- If you did not mean to change what is stored, undo it. Check limits, refusal texts and updated crates.
+- If you did, apply the new rule only from a new cluster version (storage/state-machine/src/version.rs), and leave the
   older versions as they were.
-- For a cluster version that no release has yet, UPDATE_RECORDED=1 writes down the new hashes.";
+- For an unreleased cluster version, UPDATE_RECORDED=1 records the new hashes.";
 
 #[test]
 fn the_recorded_log_makes_the_same_state() {
@@ -72,7 +72,7 @@ fn the_recorded_log_makes_the_same_state() {
     }
 }
 
-/// Every command is in the log, and is done at least once.
+/// Every kind of command must be in the log and succeed at least once.
 #[test]
 fn the_recorded_log_reaches_every_command() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/recorded");
@@ -89,14 +89,14 @@ fn the_recorded_log_reaches_every_command() {
         .filter(|(_, count)| **count == 0)
         .map(|(name, _)| name)
         .collect();
-    assert!(missing.is_empty(), "never done: {missing:?}");
+    assert!(missing.is_empty(), "never succeeded: {missing:?}");
     assert_eq!(done.len(), COMMANDS, "commands in the log: {:?}", done.keys());
 }
 
-/// How many there are. A new one belongs into the log: write a script for it.
+/// The number of command kinds. When you add a command, write a script for it, so that it gets into the recorded log.
 const COMMANDS: usize = 72;
 
-/// What names and other fields may hold, for every character there is; and the limits that only millions of rows reach.
+/// Hashes which characters are allowed in names and other fields, and the limits that take millions of rows to reach.
 fn tables() -> u128 {
     type Check = fn(&str) -> Result<(), Rejection>;
     let checks: [(&str, Check); 7] = [
@@ -146,7 +146,8 @@ fn hash(entries: &[Entry], version: u32) -> u128 {
     run(entries, version, &mut |_, _| {}).hash()
 }
 
-/// The state after the entries at a cluster version. What would raise it further is left out.
+/// Returns the state after applying the entries at a cluster version. Skips commands that would raise the version
+/// further.
 fn run(entries: &[Entry], version: u32, look: &mut dyn FnMut(&Command, bool)) -> World {
     let mut world = World::default();
     if version > VERSION_MIN {

@@ -1,6 +1,6 @@
-//! Runs the scenarios in `tests/scripts`. A file is a comment that says why, and blocks: commands,
-//! `---`, and what they answered, each line after the number of its command. `UPDATE_SCRIPTS=1`
-//! writes down what was answered; read the difference before you keep it.
+//! Runs the scenarios in `tests/scripts`. Each file begins with a comment that explains its purpose, followed by
+//! blocks. A block has commands, a line `---`, and the expected output, with each line prefixed by the number of its
+//! command. `UPDATE_SCRIPTS=1` rewrites the expected output. Review the diff before you commit it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -63,19 +63,20 @@ pub(crate) fn assert_same(differences: &str) {
     );
 }
 
-/// All commands of a script, in their order.
+/// Returns all commands of a script, in order.
 pub(crate) fn commands(script: &str) -> Vec<(EntryMeta, Envelope)> {
     let mut runner = Runner::default();
     run_with(&mut runner, script);
     runner.commands
 }
 
-/// The command of one line.
+/// Parses one script line into a command.
 pub(crate) fn envelope(line: &str) -> Envelope {
     commands(&format!("{line}\n---\n")).remove(0).1
 }
 
-/// Where the file does not say what was found now; empty if it does, or was told to.
+/// Returns the difference between the file and `found`, or an empty string if there is none. With `UPDATE_SCRIPTS` set,
+/// overwrites the file instead and returns an empty string.
 pub(crate) fn differs(file: &Path, found: &str) -> String {
     let expected = std::fs::read_to_string(file).unwrap_or_default();
     if found == expected {
@@ -88,7 +89,7 @@ pub(crate) fn differs(file: &Path, found: &str) -> String {
     format!("\n{}:\n{}", file.display(), difference(&expected, found))
 }
 
-/// The script with what was answered now, by a store that begins as this one.
+/// Runs the script on `world`, and returns the script's text with the actual output filled in.
 pub(crate) fn run(script: &str, world: World) -> String {
     let mut runner = Runner {
         world,
@@ -124,7 +125,7 @@ fn run_with(runner: &mut Runner, script: &str) -> String {
         writeln!(out, "{line}").unwrap();
     }
     assert!(commands.is_empty(), "commands without --- at the end: {commands:?}");
-    // The empty line that ended the last block is not one of the file's.
+    // Remove the empty line that was appended above to end the last block.
     out.truncate(out.trim_end().len());
     out.push('\n');
     out
@@ -152,14 +153,15 @@ fn difference(expected: &str, found: &str) -> String {
 #[derive(Default)]
 struct Runner {
     world: World,
-    /// Stays until a line says `at=` or `wall=` again. Without `wall=` both clocks agree.
+    /// The current clocks. They keep their values until a line sets `at=` or `wall=`. Both are equal until `wall=` is
+    /// used.
     meta: EntryMeta,
     wall_apart: bool,
-    /// The tokens that were granted for a lock, in their order.
+    /// The tokens granted for each lock, in order.
     tokens: BTreeMap<String, Vec<FencingToken>>,
-    /// Who began to wait for a lock, by lock and owner.
+    /// The lock id and starting revision of each wait, by lock name and owner.
     waits: BTreeMap<(String, String), (LockId, Revision)>,
-    /// What was applied so far.
+    /// The commands applied so far.
     commands: Vec<(EntryMeta, Envelope)>,
 }
 
@@ -168,7 +170,7 @@ impl Runner {
         let mut line = Line::parse(text);
         let caller = match line.caller.take() {
             None => Caller::Root,
-            // `@!7` asks with the session of token 7.
+            // `@!7` means that the caller is the session with token 7.
             Some(name) => match name.strip_prefix('!') {
                 Some(token) => Caller::Session(token_hash(token)),
                 None => Caller::User(name),
@@ -268,7 +270,7 @@ impl Runner {
         }
     }
 
-    /// Every command of every script also shows the rule of revisions.
+    /// Applies a command and returns its output. Also checks that every visible change has a revision.
     fn command(&mut self, envelope: &Envelope, with_events: bool) -> Vec<String> {
         let before = (self.world.clone(), self.world.query(Caller::Root, GetPosition).revision);
         let outcome = self.world.apply(self.meta, envelope);
@@ -285,8 +287,8 @@ impl Runner {
                 outcome.events.is_empty(),
                 "{envelope:?} told something but changed nothing"
             );
-            // The cluster version, and when to look for what expires, is about the store itself: clients see
-            // no change.
+            // These commands may change internal state, such as the cluster version or the next expiry time. Clients
+            // cannot see such changes, so they need no revision.
             let unseen = matches!(
                 envelope.command,
                 Command::RaiseVersion(RaiseVersion { .. })
@@ -331,7 +333,8 @@ impl Runner {
         show::outcome(&outcome, with_events)
     }
 
-    /// `#1` is the first token that was ever granted for the lock, `#2` the second. `r7` is that of revision 7.
+    /// Parses a fencing token. `#1` is the first token granted for the lock, `#2` the second, and `r7` the token of
+    /// revision 7.
     fn token(&self, lock: &str, text: &str) -> FencingToken {
         if let Some(rev) = text.strip_prefix('r') {
             return FencingToken::new(Revision(rev.parse().unwrap()));
@@ -342,7 +345,7 @@ impl Runner {
             .parse()
             .unwrap();
         let granted = self.tokens.get(lock).and_then(|tokens| tokens.get(place - 1));
-        // One that was never granted is a wrong one.
+        // If that grant never happened, use an invalid token.
         granted.copied().unwrap_or(FencingToken(1))
     }
 
@@ -383,7 +386,7 @@ impl Runner {
         }
     }
 
-    /// Looks at all locks: which tokens are new.
+    /// Scans all locks and records their newly granted tokens.
     fn note_tokens(&mut self) {
         let all = ListLocks {
             after: None,
@@ -404,7 +407,8 @@ impl Runner {
         format!("revision={} version={}", standing.revision, standing.version)
     }
 
-    /// `journal 5`: what happened after revision 5. `journal before=700`: the last revision before that time.
+    /// Reads the journal. `journal 5` lists the changes after revision 5. `journal before=700` prints the last revision
+    /// before that time.
     fn journal(&self, part: &mut Part) -> Vec<String> {
         let view = &self.world.memory;
         if let Some(at_ms) = part.number("before") {
@@ -416,7 +420,7 @@ impl Runner {
             return vec![format!("{overdue:?}")];
         }
         let limit = part.number("limit").unwrap_or(50) as usize;
-        // `1.1.9.2` or only a revision.
+        // The argument is a position such as `1.1.9.2`, or just a revision.
         let text = word(part);
         let after = match text.parse() {
             Ok(revision) => Position::after(Epoch::FIRST, SpaceId::MAIN, Revision(revision)),
@@ -436,7 +440,7 @@ impl Runner {
         }
     }
 
-    /// `audit 1.1.5`: what people did after that.
+    /// Reads the audit. `audit 1.1.5` lists the records after that position.
     fn audit(&self, part: &mut Part) -> Vec<String> {
         let limit = part.number("limit").unwrap_or(50) as usize;
         let trail = audit::after(&self.world.memory, SpaceId::MAIN, word(part).parse().unwrap(), limit);
@@ -465,7 +469,8 @@ pub(crate) fn word(part: &mut Part) -> String {
     part.words.remove(0)
 }
 
-/// `from=192.0.2.1`: asked at node 2 from there. `stranger=1`: by somebody who has not signed in.
+/// Parses a request's origin. `from=192.0.2.1` means that it reached node 2 from that address. `stranger=1` means that
+/// the client was not signed in.
 fn origin(part: &mut Part) -> Origin {
     let address = part.take("from").map(|address| address.parse().unwrap());
     Origin {
@@ -476,7 +481,8 @@ fn origin(part: &mut Part) -> Origin {
     }
 }
 
-/// `note who user`: somebody failed to sign in as the user. `-` for nobody. `known=7`: the node knew him, by that id.
+/// Parses `note CALLER USER`, which records that CALLER failed to sign in as USER. CALLER is `-` if anonymous.
+/// `known=7` means that the node had authenticated the caller as user id 7.
 fn note(part: &mut Part, origin: &Origin) -> NoteAudit {
     let known = part.number("known");
     let by = |name| match known {
@@ -498,7 +504,8 @@ fn note(part: &mut Part, origin: &Origin) -> NoteAudit {
     NoteAudit { notes: vec![note] }
 }
 
-/// The fingerprint is that of the line without caller, clocks, key and what the node adds, unless it is given.
+/// Parses `key=`. Unless `fingerprint=` is given, the fingerprint is a hash of the line without the caller, the clocks,
+/// the key and the fields that the node adds.
 fn idempotency(text: &str, part: &mut Part) -> Option<Idempotency> {
     let key = part.take("key")?;
     let fingerprint = match part.number("fingerprint") {
@@ -518,7 +525,7 @@ fn idempotency(text: &str, part: &mut Part) -> Option<Idempotency> {
     Some(Idempotency { key, fingerprint })
 }
 
-/// `-` removes.
+/// Parses a named value as a patch. The value `-` removes the field.
 fn patch(part: &mut Part, name: &str) -> Patch<String> {
     match part.take(name) {
         None => Patch::Keep,
@@ -829,7 +836,7 @@ fn identity(part: &mut Part) -> Identity {
     }
 }
 
-/// Its last byte as a number, or all of it in hexadecimal.
+/// Parses a token hash, given either as its last byte in decimal or as 64 hex digits.
 fn token_hash(text: &str) -> TokenHash {
     if text.len() == 64 {
         return TokenHash(unhex(text).try_into().unwrap());
@@ -864,7 +871,7 @@ fn message(part: &mut Part) -> NewMessage {
     }
 }
 
-/// `mentions=ada,bob`, `mentions=/` for the room, `mentions=` for nobody.
+/// Parses `mentions=ada,bob` as users, `mentions=/` as the whole room, and `mentions=` as nobody.
 fn mentions(part: &mut Part) -> Option<Mentions> {
     part.take("mentions").map(|names| match &*names {
         "" => Mentions::Nobody,
@@ -873,7 +880,7 @@ fn mentions(part: &mut Part) -> Option<Mentions> {
     })
 }
 
-#[expect(clippy::ptr_arg, reason = "it is what the questions answer")]
+#[expect(clippy::ptr_arg, reason = "the queries return a Vec")]
 fn debug<T: std::fmt::Debug>(items: &Vec<T>) -> Vec<String> {
     items
         .iter()
@@ -882,7 +889,7 @@ fn debug<T: std::fmt::Debug>(items: &Vec<T>) -> Vec<String> {
         .collect()
 }
 
-/// Asks what the line says, if it is a question.
+/// Runs the line as a query and returns its output. Returns `None` if the verb is not a query.
 fn query(world: &World, caller: Caller, verb: &str, part: &mut Part) -> Option<Vec<String>> {
     let mut limit = || part.number("limit").unwrap_or(50) as u32;
     Some(match verb {

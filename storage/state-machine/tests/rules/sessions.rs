@@ -1,4 +1,5 @@
-//! What holds for sessions in every history, and at their bound. The rules are in `tests/scripts/sessions.txt`.
+//! Tests session invariants over random histories, and the session limit. The rules themselves are tested in
+//! `tests/scripts/sessions.txt`.
 
 use std::collections::BTreeMap;
 
@@ -41,7 +42,7 @@ fn is_signed_in(world: &World, token: TokenHash) -> bool {
     }
 }
 
-/// A history with more about sessions than others have.
+/// Generates a random history with extra sign-ins and ticks.
 fn busy_history() -> impl Strategy<Value = Vec<Entry>> {
     let busy = vec((0..3usize, 0..4usize, 1000..4000u64, 0..500u64), 0..40);
     (history(), busy).prop_map(|(mut entries, busy)| {
@@ -64,7 +65,7 @@ fn busy_history() -> impl Strategy<Value = Vec<Entry>> {
     })
 }
 
-/// All that the state says about sessions, and that it says the same everywhere.
+/// Returns all sessions, after checking that their rows, index, expiry queue and counter agree.
 fn sessions(world: &World) -> BTreeMap<TokenHash, (UserId, Revision)> {
     let view = world.memory.snapshot();
     let (mut rows, mut index, mut queue) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
@@ -97,8 +98,8 @@ fn sessions(world: &World) -> BTreeMap<TokenHash, (UserId, Revision)> {
     }
     assert_eq!(timers.2, rows.len() as u64, "the counter");
     assert_eq!(index.len(), rows.len(), "the index by user");
-    assert_eq!(queue.len(), rows.len(), "the queue of expiry");
-    // Who sweeps begins there: what lies before would never be found.
+    assert_eq!(queue.len(), rows.len(), "the expiry queue");
+    // A sweep starts at the stored next expiry time, so it would never find an earlier entry.
     if let Some(first_ms) = first_ms {
         assert!(
             timers.0.is_some_and(|next_ms| next_ms <= first_ms),
@@ -108,7 +109,7 @@ fn sessions(world: &World) -> BTreeMap<TokenHash, (UserId, Revision)> {
     for (token, (user, began, expires_ms)) in &rows {
         assert_eq!(index.get(&(*user, *began)), Some(token));
         assert_eq!(queue.get(&(*user, *began)), Some(expires_ms));
-        assert!(users.contains(user), "a session of nobody");
+        assert!(users.contains(user), "the session's user does not exist");
     }
     rows.into_iter()
         .map(|(token, (user, began, _))| (token, (user, began)))
@@ -148,7 +149,7 @@ proptest! {
                 before = after;
             }
         }
-        // Once all of it is over, a few sweeps leave nothing.
+        // After all sessions have expired, a few sweeps must remove them all.
         let end = EntryMeta { elapsed_ms: u64::from(u32::MAX) * 2, wall_ms: 0 };
         for _ in 0..2 {
             world.apply(end, &root(Command::Tick(Tick)));
@@ -157,8 +158,8 @@ proptest! {
     }
 }
 
-/// Nobody is locked out by devices that he has forgotten: the new session pushes out the oldest, only his own,
-/// and only once it is certain that there will be a new one.
+/// Forgotten devices must not lock a user out, so a new session evicts the oldest session of the same user. A sign-in
+/// that is refused evicts nothing.
 #[test]
 fn at_the_bound_the_oldest_ends() {
     let mut world = World::default();
@@ -184,13 +185,13 @@ fn at_the_bound_the_oldest_ends() {
     }
     assert!(!is_signed_in(&world, token(2)) && is_signed_in(&world, token(3)) && is_signed_in(&world, token(1000)));
 
-    // All of them at once: a deletion takes them whole.
+    // Deleting the user ends all of the user's sessions at once.
     let outcome = world.apply(meta, &root(Command::DeleteUser(DeleteUser { user: "a".to_owned() })));
     assert_eq!(ended(&outcome).len(), USER_SESSIONS_MAX);
     assert_eq!(sessions(&world).into_keys().collect::<Vec<_>>(), [token(1000)]);
 }
 
-/// One entry sweeps a bounded number; the leader is told that there is more.
+/// One entry sweeps a limited number of sessions, so the leader has to tick again for the rest.
 #[test]
 fn many_that_expire_together_take_several_sweeps() {
     let mut world = World::default();

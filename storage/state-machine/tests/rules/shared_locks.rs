@@ -1,4 +1,4 @@
-//! One lock over random histories of sharers and exclusive holders, with and without sweeps in time.
+//! Tests one lock over random histories of shared and exclusive holders, with timely and late sweeps.
 
 use std::collections::BTreeMap;
 
@@ -24,10 +24,10 @@ enum Step {
         wait_ms: u64,
         node: u64,
     },
-    /// Of one of the present holders.
+    /// Renews the grant of one of the current holders.
     Renew(usize),
     Release(usize),
-    /// Of whoever asked so many steps ago.
+    /// Abandons the request that was made this many steps ago.
     Abandon(usize),
     DropWaiters(u64),
     Break,
@@ -57,12 +57,13 @@ fn holders(full: &FullLock) -> Vec<LockHolder> {
     full.lock.holder.iter().chain(&full.sharers).cloned().collect()
 }
 
-/// Each asks under the number of its step.
+/// Returns the step in which an owner asked for the lock. Owners are named after their step number.
 fn number(owner: &str) -> usize {
     owner.parse().unwrap()
 }
 
-/// Returns how often one command granted the lock to several.
+/// Runs the steps and checks the invariants. Returns the number of commands that granted the lock to several owners at
+/// once.
 fn check(steps: &[(u64, Step)]) -> usize {
     let mut world = world();
     run(&mut world, 0, "lock l 0 ttl=100").response.unwrap();
@@ -125,7 +126,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
         runs += usize::from(granted.len() > 1);
         for new in granted {
             assert!(tokens.last() < Some(&new.token), "tokens only grow");
-            assert!(token(new.token) <= outcome.revision.0, "no later grant can have it");
+            assert!(token(new.token) <= outcome.revision.0, "a token is at most the revision");
             tokens.push(new.token);
             let asked = number(&new.owner);
             assert!(
@@ -140,7 +141,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
             }
         }
 
-        // With nothing left to sweep, the first in the queue waits only because there is no room.
+        // If nothing is left to sweep, the first waiter may only be waiting because of a conflicting holder.
         if stands(&world).next_expiry_ms > Some(now_ms) {
             match after.modes.first() {
                 Some(LockMode::Shared) => assert!(after.lock.holder.is_some()),
@@ -156,7 +157,8 @@ fn check(steps: &[(u64, Step)]) -> usize {
             assert_eq!(run(&mut world.clone(), now_ms, &guarded).response.is_ok(), is_held);
         }
     }
-    // A sweep that comes a day late has the lock's own time among those of its sharers. Then nothing of the lock is left.
+    // In a sweep that is a day late, the lock's own timer is due together with those of its sharers. After the sweeps,
+    // no row of the lock may remain.
     for days in 1..=3 {
         sweep(&mut world, now_ms + days * 90_000_000);
     }
@@ -175,7 +177,7 @@ fn holders_fit_together_and_nobody_overtakes_or_waits_in_vain() {
     seeded(96, prop::collection::vec(step(), 1..50), |steps| {
         runs.set(runs.get() + check(&steps));
     });
-    assert!(runs.get() > 20, "the test meets what it is for: {runs:?}");
+    assert!(runs.get() > 20, "too few grants to several sharers at once: {runs:?}");
 }
 
 #[test]
@@ -193,7 +195,7 @@ fn sharers_are_bounded_and_the_next_one_waits() {
         run(&mut world, 0, "share l b").response.unwrap_err().code,
         Code::LockHeld
     );
-    // An expired sharer takes no place, swept or not.
+    // An expired sharer does not count towards the limit, even before it is swept.
     let granted = run(&mut world, 100, "share l b").response;
     assert!(matches!(granted, Ok(Response::LockHeld(_))), "{granted:?}");
     run(&mut world, 100, "share l c wait=1000").response.unwrap();

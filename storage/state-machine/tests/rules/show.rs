@@ -1,4 +1,4 @@
-//! Outcomes and answers as lines of text.
+//! Formats command outcomes and query results as lines of text.
 
 use std::fmt::Write;
 
@@ -16,7 +16,7 @@ use quorate_state_machine::{
 
 use crate::{bus, consumers};
 
-/// The first line begins with the store's revision after the command.
+/// Formats an outcome. The first line begins with the store's revision after the command.
 pub(crate) fn outcome(outcome: &Outcome, with_events: bool) -> Vec<String> {
     let replayed = if outcome.replayed { "replayed " } else { "" };
     let response = match &outcome.response {
@@ -33,7 +33,7 @@ pub(crate) fn outcome(outcome: &Outcome, with_events: bool) -> Vec<String> {
         );
         lines.extend(outcome.topics.iter().filter_map(|topic| match topic {
             Topic::Session(token) => Some(format!("wakes session {}", token.0[31])),
-            // A hash tells a reader nothing.
+            // Skip these topics, because their hashes would mean nothing to the reader of a script.
             Topic::Named(_) | Topic::Changes(..) => None,
             other => Some(format!("wakes {other:?}")),
         }));
@@ -90,7 +90,7 @@ pub(crate) fn response(response: &Response) -> String {
     }
 }
 
-/// What was asked, as `lines` shows it.
+/// Formats a query's result with `lines`, or formats its refusal.
 pub(crate) fn answer<A>(answered: &Answered<A>, lines: impl FnOnce(&A) -> Vec<String>) -> Vec<String> {
     match &answered.answer {
         Ok(answer) => lines(answer),
@@ -218,7 +218,7 @@ pub(crate) fn wait(wait: &LockWait) -> String {
     }
 }
 
-/// As the revision of the grant.
+/// Converts a fencing token to the revision of its grant.
 pub(crate) fn token(token: FencingToken) -> u64 {
     let first = FencingToken::new(Revision(0));
     token.0.saturating_sub(first.0)
@@ -248,7 +248,7 @@ pub(crate) fn lock(lock: &Lock) -> String {
     line
 }
 
-/// Long texts are shown by their length.
+/// Quotes a text. A text of more than 100 bytes is replaced by its length.
 pub(crate) fn quoted(text: &str) -> String {
     if text.len() > 100 {
         format!("({} bytes)", text.len())

@@ -1,4 +1,4 @@
-//! A transaction does what its operations would do one after the other, or nothing.
+//! Tests that a transaction either has the same effect as its operations run in order, or has no effect.
 
 use std::cell::Cell;
 
@@ -68,7 +68,7 @@ fn rows(world: &World, is_left_out: impl Fn(Key<'_>) -> bool) -> Vec<(String, Ve
     rows.map(|(key, value)| (format!("{key:?}"), value.to_vec())).collect()
 }
 
-/// Whether the transaction went through.
+/// Compares the transaction with its operations run separately. Returns whether it succeeded.
 fn check(start: &World, operations: &[&str]) -> bool {
     let alone: Vec<Envelope> = operations
         .iter()
@@ -100,7 +100,8 @@ fn check(start: &World, operations: &[&str]) -> bool {
     assert_eq!((done.rev, outcome.revision), (last, last));
     let topics: Vec<_> = outcomes.iter().flat_map(|outcome| outcome.topics.clone()).collect();
     assert_eq!(outcome.topics, topics);
-    // With feeds, the journal and the audit. Only a transaction stores the clock when nothing changes.
+    // All rows must match, including feeds, journal and audit. The exception is the clock, which only a transaction
+    // stores when nothing changes.
     let is_clock =
         |key: Key<'_>| matches!(key, Key::System(_)) && outcome.touched.is_empty() && outcome.events.is_empty();
     assert_eq!(rows(&at_once, is_clock), rows(&one_by_one, is_clock));
@@ -116,7 +117,7 @@ fn check(start: &World, operations: &[&str]) -> bool {
     assert_eq!((replayed.rev, replayed.results.len()), (done.rev, answers.len()));
     for (again, first) in replayed.results.iter().zip(&answers) {
         match first {
-            // These answer with what is there now.
+            // A replay of these returns the current state, so compare only the kind of response.
             Response::User(_)
             | Response::Room(_)
             | Response::Message(_)

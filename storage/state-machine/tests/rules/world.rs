@@ -1,4 +1,4 @@
-//! A store in memory: what a replica is without log and network.
+//! An in-memory store for tests, which acts as a replica without a log or network.
 
 use proptest::strategy::Strategy;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -11,7 +11,7 @@ use quorate_state_machine::{
 #[derive(Debug, Clone, Default)]
 pub(crate) struct World {
     pub(crate) memory: Memory,
-    /// As on a node, one entry knows what those before it have read.
+    /// The row cache, which is carried from one entry to the next, as on a node.
     cache: RowCache,
 }
 
@@ -23,7 +23,7 @@ impl World {
         }
     }
 
-    /// Applies the commands as one entry: one overlay, one write.
+    /// Applies the commands as one entry, with one overlay and one write.
     pub(crate) fn entry(&mut self, meta: EntryMeta, commands: &[Envelope]) -> Vec<Outcome> {
         let mut state = Overlay::with_cache(self.memory.snapshot(), std::mem::take(&mut self.cache));
         let outcomes: Vec<Outcome> = commands
@@ -50,7 +50,7 @@ impl World {
         query(&self.memory, &mut asked).unwrap()
     }
 
-    /// A page of history, with its messages.
+    /// Reads a page of a room's history, with its messages.
     pub(crate) fn page(
         &self,
         caller: Caller,
@@ -76,7 +76,7 @@ impl World {
         }
     }
 
-    /// What the caller has missed since a position: as a node asks for him.
+    /// Reads the caller's feed after a position from the journal, as a node does.
     pub(crate) fn news(&self, caller: Caller, after: Position) -> Answered<NewsPage> {
         let (through, user, rooms) = self.memberships(&caller);
         let news = GetNews {
@@ -88,7 +88,7 @@ impl World {
         self.query(caller, news)
     }
 
-    /// The same, as for somebody who was away for long.
+    /// Like `news`, but reads the rooms instead of the journal, as a node does for a client that is far behind.
     pub(crate) fn news_of_rooms(&self, caller: Caller, after: Position) -> Answered<NewsPage> {
         let (through, user, rooms) = self.memberships(&caller);
         let news = GetNewsOfRooms {
@@ -114,11 +114,10 @@ impl World {
     }
 }
 
-/// Of every user whom [`create_user`] makes.
+/// The password hash of every user that [`create_user`] creates.
 pub(crate) const PASSWORD_HASH: &str = "hash";
 
-/// The administrator's, without a key and without conditions.
-/// Root says something, as a batch of one.
+/// Returns a command in which root sends one message as a batch.
 pub(crate) fn say(room: &str, text: &str) -> Envelope {
     let message = NewMessage {
         text: text.to_owned(),
@@ -152,7 +151,7 @@ pub(crate) fn create_user(user: &str) -> Envelope {
     }))
 }
 
-/// Checks a property over the same cases in each run, and names the smallest one that fails.
+/// Checks a property with a fixed seed, so that every run has the same cases. Reports the smallest case that fails.
 pub(crate) fn seeded<S: Strategy>(cases: u32, strategy: S, check: impl Fn(S::Value)) {
     let config = Config {
         cases,

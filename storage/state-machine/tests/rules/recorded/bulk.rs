@@ -1,5 +1,5 @@
-//! Chapters that would be too long as files: limits of rows. The limits stand here as numbers, because they are what
-//! is recorded.
+//! Generates the chapters that test row limits, which would be too large as files. The limits are literal numbers on
+//! purpose, so that changing a constant changes the hash.
 
 use quorate_state_machine::codec::Since;
 use quorate_state_machine::command::Idempotency;
@@ -34,7 +34,7 @@ fn room(name: String, members: Vec<String>) -> Envelope {
     }))
 }
 
-/// What is decided under a key is part of the state, a refusal too.
+/// Adds an idempotency key, so that the command's result becomes part of the state even if it is a refusal.
 fn keyed(key: &str, envelope: Envelope) -> Envelope {
     Envelope {
         idempotency: Some(Idempotency {
@@ -114,7 +114,7 @@ fn sessions() -> Vec<Envelope> {
     commands
 }
 
-/// More expire at once than one sweep takes.
+/// Returns entries in which more locks expire at once than one sweep handles.
 fn expiry() -> Vec<Entry> {
     let locks = (0..=256u128).map(|n| {
         root(Command::AcquireLock(AcquireLock {

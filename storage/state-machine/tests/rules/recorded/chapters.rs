@@ -1,4 +1,4 @@
-//! Makes the recorded log: all commands of all scripts, random histories, and fields at their limits.
+//! Generates the recorded log from the commands of all scripts, random histories, and fields at their limits.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::random::{self, Entry};
 use crate::scripts;
 use crate::world::{PASSWORD_HASH, create_user, root};
 
-/// Random histories of each kind.
+/// The number of random histories of each kind.
 const HISTORIES: usize = 60;
 
 pub(super) fn record() -> Vec<(String, Vec<Entry>)> {
@@ -32,7 +32,8 @@ pub(super) fn record() -> Vec<(String, Vec<Entry>)> {
     chapters
 }
 
-/// Each command an entry, under an idempotency key where it takes one: so what was answered is part of the state.
+/// Puts each command in its own entry, with an idempotency key if it accepts one. The key makes the response part of
+/// the state.
 fn keyed(commands: Vec<(EntryMeta, Envelope)>) -> Vec<Entry> {
     let keyed = |(n, (meta, envelope)): (usize, (EntryMeta, Envelope))| {
         let key = || Idempotency {
@@ -52,7 +53,7 @@ fn keyed(commands: Vec<(EntryMeta, Envelope)>) -> Vec<Entry> {
     commands.into_iter().enumerate().map(keyed).collect()
 }
 
-/// One after the other, in one state.
+/// Concatenates random histories, so that they all run on one state.
 fn histories(strategy: impl Strategy<Value = Vec<Entry>>) -> Vec<Entry> {
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &[7; 32]);
     let mut runner = TestRunner::new_with_rng(Config::default(), rng);
@@ -61,8 +62,8 @@ fn histories(strategy: impl Strategy<Value = Vec<Entry>>) -> Vec<Entry> {
         .collect()
 }
 
-/// Every field at its limit and one above, and numbers that are easily written differently. The limits stand here as
-/// numbers, because they are what is recorded.
+/// Returns commands with every field at and just beyond its limit, and with JSON numbers that are easily formatted
+/// differently. The limits are literal numbers on purpose, so that changing a constant changes the hash.
 fn fields() -> Vec<(EntryMeta, Envelope)> {
     let x = |bytes: usize| "x".repeat(bytes);
     let json = |bytes: usize| Some(format!("{{\"a\":\"{}\"}}", "x".repeat(bytes - 8)));
@@ -77,7 +78,7 @@ fn fields() -> Vec<(EntryMeta, Envelope)> {
         commands.push(create_user(&name));
         commands.push(root(room(&name, Vec::new())));
     }
-    // One field a command: a second one that is refused would hide the first.
+    // Test one field per command, because the refusal of one field would hide the result for another.
     for over in [0, 1] {
         for field in 0..4 {
             let limited = |this: usize, value: String| (field == this).then_some(value);
@@ -90,7 +91,7 @@ fn fields() -> Vec<(EntryMeta, Envelope)> {
             })));
         }
     }
-    // Each patch is small enough, but not what comes of the second.
+    // Each patch is within the limit, but the two together exceed it.
     for name in ["b", "c"] {
         commands.push(root(Command::UpdateUser(UpdateUser {
             user: "a".to_owned(),

@@ -1,4 +1,5 @@
-//! Entries as text: a line each, with the two clocks and the commands in hex. `(78*300)` is the byte 78, 300 times.
+//! Stores entries as text, one per line, with the two clocks and the commands in hex. `(78*300)` means the byte 0x78
+//! repeated 300 times.
 
 use std::fmt::Write;
 
@@ -6,7 +7,7 @@ use quorate_state_machine::{EntryMeta, Envelope};
 
 use crate::random::Entry;
 
-/// Shorter runs are written out.
+/// The minimum length of a run of equal bytes that is abbreviated.
 const RUN_BYTES_MIN: usize = 8;
 
 pub(super) fn write(entries: &[Entry]) -> String {
