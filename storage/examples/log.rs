@@ -48,7 +48,7 @@ fn measure(log: &DiskLog, bytes: usize) -> (Vec<Duration>, Duration) {
     let mut payload = vec![0; bytes];
     rand::rng().fill(&mut payload[..]);
     let append = |index| {
-        let (told, done) = channel();
+        let (sender, done) = channel();
         let record = Record {
             id: LogId {
                 term: 1,
@@ -60,7 +60,7 @@ fn measure(log: &DiskLog, bytes: usize) -> (Vec<Duration>, Duration) {
         let begun = Instant::now();
         log.append(
             vec![record],
-            Box::new(move |result| told.send(result).expect("the receiver is waiting")),
+            Box::new(move |result| sender.send(result).expect("the receiver is waiting")),
         );
         done.recv().expect("the callback runs").expect("the disk works");
         begun.elapsed()

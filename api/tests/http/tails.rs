@@ -32,7 +32,7 @@ async fn follow(node: &Node, path: &str, user: &str) -> Stream {
 }
 
 #[tokio::test]
-async fn a_change_is_written_out_once_for_all_who_follow() {
+async fn a_change_is_encoded_once_for_all_readers() {
     let node = Node::furnished().await;
     let start = node.get("/v1/rooms/hall").await.header("x-quorate-position").to_owned();
     let mut readers = Vec::new();
@@ -71,7 +71,7 @@ async fn a_change_is_written_out_once_for_all_who_follow() {
 /// A stalled reader gets the events that have left the room's tail from the state. Once it has caught up, it shares
 /// events with the other readers again.
 #[tokio::test]
-async fn who_is_far_behind_loses_nothing_and_little_is_kept_for_him() {
+async fn a_stalled_reader_loses_nothing_and_the_tail_stays_small() {
     let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
     let mut behind = follow(&node, STREAM, "bob").await;
     let mut ahead = follow(&node, STREAM, "ann").await;
@@ -106,7 +106,7 @@ async fn who_is_far_behind_loses_nothing_and_little_is_kept_for_him() {
 
 /// This must hold no matter which of the readers queries the state on behalf of all.
 #[tokio::test]
-async fn who_may_not_read_any_more_is_told_nothing_of_what_others_are() {
+async fn a_removed_member_gets_no_events_that_other_readers_get() {
     for ann_is_first in [true, false] {
         let node = Node::furnished().await;
         let den = "/v1/rooms/den/stream";
@@ -139,7 +139,7 @@ async fn who_may_not_read_any_more_is_told_nothing_of_what_others_are() {
 }
 
 #[tokio::test]
-async fn a_user_who_is_deleted_is_told_nothing_more_of_a_public_room() {
+async fn a_deleted_user_gets_no_more_events_of_a_public_room() {
     for bob_is_first in [true, false] {
         let node = Node::furnished().await;
         let users = if bob_is_first { ["bob", ""] } else { ["", "bob"] };
@@ -162,7 +162,7 @@ async fn a_user_who_is_deleted_is_told_nothing_more_of_a_public_room() {
 
 /// A text that was redacted or edited is not delivered even to a reader that is behind.
 #[tokio::test]
-async fn a_text_that_was_taken_away_is_not_told_again() {
+async fn a_redacted_or_edited_text_is_not_delivered_later() {
     let node = Node::furnished_with(limits(|limits| limits.slow_consumer_after = Duration::from_secs(3600))).await;
     let mut behind = follow(&node, STREAM, "bob").await;
     let mut ahead = follow(&node, STREAM, "ann").await;
@@ -177,8 +177,8 @@ async fn a_text_that_was_taken_away_is_not_told_again() {
     edit(&node, 10, "right").await;
     assert_eq!(ahead.take(2).await[1].data["text"], "right");
 
-    let told = behind.take(12).await;
-    let told: Vec<_> = told[7..]
+    let received = behind.take(12).await;
+    let received: Vec<_> = received[7..]
         .iter()
         .map(|event| (event.event.as_str(), event.data.get("text")))
         .collect();
@@ -190,5 +190,5 @@ async fn a_text_that_was_taken_away_is_not_told_again() {
         ("redact", None),
         ("edit", Some(&right)),
     ];
-    assert_eq!(told, expected);
+    assert_eq!(received, expected);
 }

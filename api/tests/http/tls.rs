@@ -106,7 +106,7 @@ impl Node {
 }
 
 #[tokio::test]
-async fn requests_streams_and_websockets_work_as_without_it() {
+async fn requests_streams_and_websockets_work_over_tls() {
     let node = Node::start("127.0.0.1", false, false).await;
     let client = node.client(&node.authority.trust());
     let room = json!({"room": "hall", "kind": "public"});
@@ -122,17 +122,17 @@ async fn requests_streams_and_websockets_work_as_without_it() {
     in_time(client.socket().send("hall", text("over a socket")))
         .await
         .unwrap();
-    let mut heard = Vec::new();
-    while heard.len() < 2 {
+    let mut received = Vec::new();
+    while received.len() < 2 {
         if let EventBody::Message(message) = in_time(stream.next()).await.unwrap().body {
-            heard.push(message.text.clone().unwrap_or_default());
+            received.push(message.text.clone().unwrap_or_default());
         }
     }
-    assert!(heard == [long, "over a socket".to_owned()], "{} messages", heard.len());
+    assert!(received == [long, "over a socket".to_owned()], "{} messages", received.len());
 }
 
 #[tokio::test]
-async fn http2_is_spoken_with_those_who_ask_for_it() {
+async fn http2_is_negotiated_when_the_client_offers_it() {
     let node = Node::start("127.0.0.1", false, false).await;
     for (protocol, version) in [
         (b"h2".as_slice(), http::Version::HTTP_2),
@@ -153,7 +153,7 @@ async fn http2_is_spoken_with_those_who_ask_for_it() {
 }
 
 /// Sends one request on a keep-alive connection and returns the response.
-async fn ask(line: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin)) -> String {
+async fn get_livez(line: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin)) -> String {
     line.write_all(b"GET /livez HTTP/1.1\r\nhost: q\r\n\r\n").await.unwrap();
     let mut answer = vec![0; 4096];
     let bytes = in_time(line.read(&mut answer)).await.unwrap();
@@ -161,11 +161,11 @@ async fn ask(line: &mut (impl tokio::io::AsyncRead + tokio::io::AsyncWrite + Unp
 }
 
 #[tokio::test]
-async fn a_new_certificate_is_taken_in_and_no_connection_is_lost() {
+async fn a_new_certificate_is_loaded_and_no_connection_is_lost() {
     let node = Node::start("127.0.0.1", false, false).await;
     let trust = node.authority.trust();
     let mut before = dial(&node.url(), Some(&trust)).await.unwrap();
-    assert!(ask(&mut before).await.starts_with("HTTP/1.1 200"));
+    assert!(get_livez(&mut before).await.starts_with("HTTP/1.1 200"));
     let other = Authority::new("two");
     other.issue(node.dir.path(), "127.0.0.1", false);
     let new = other.trust();
@@ -175,7 +175,7 @@ async fn a_new_certificate_is_taken_in_and_no_connection_is_lost() {
         }
     })
     .await;
-    assert!(ask(&mut before).await.starts_with("HTTP/1.1 200"), "the old connection works");
+    assert!(get_livez(&mut before).await.starts_with("HTTP/1.1 200"), "the old connection works");
     // Use a new `Trust`, so that the client has no TLS session to resume.
     let old = node.authority.trust();
     assert!(dial(&node.url(), Some(&old)).await.is_err(), "the old certificate is gone");
@@ -202,7 +202,7 @@ async fn an_expired_certificate_does_not_replace_a_good_one() {
 }
 
 #[tokio::test]
-async fn a_node_that_is_reached_under_another_name_takes_its_renewals() {
+async fn a_node_reached_under_another_name_loads_renewed_certificates() {
     let node = Node::start("a.example", false, false).await;
     node.authority.issue(node.dir.path(), "b.example", false);
     in_time(async {
@@ -230,7 +230,7 @@ async fn errors_name_the_cause_and_come_at_once() {
 }
 
 #[tokio::test]
-async fn who_comes_without_tls_is_served_only_where_it_is_optional() {
+async fn plain_http_is_served_only_if_tls_is_optional() {
     let (strict, optional) = (
         Node::start("127.0.0.1", false, false).await,
         Node::start("127.0.0.1", true, false).await,
@@ -256,7 +256,7 @@ async fn who_comes_without_tls_is_served_only_where_it_is_optional() {
 
 /// The runtime has one thread, so this test's task competes with the handshakes, as requests and Raft do on a node.
 #[tokio::test]
-async fn between_handshakes_everything_else_has_its_turn() {
+async fn other_tasks_run_between_handshakes() {
     let node = Node::start("127.0.0.1", false, false).await;
     let config = Arc::new(node.authority.trust().config(HTTP1));
     let begin = |_| {
@@ -282,7 +282,7 @@ async fn between_handshakes_everything_else_has_its_turn() {
 }
 
 #[tokio::test]
-async fn who_says_nothing_is_cut_and_holds_nobody_up() {
+async fn a_stalled_handshake_times_out_and_blocks_no_other_client() {
     let limits = Limits {
         header_read_timeout: SHORT * 20,
         ..Limits::default()

@@ -48,7 +48,7 @@ async fn texts(node: &Node) -> Vec<Value> {
 }
 
 #[track_caller]
-fn begins(problem: &Value, part: &str) {
+fn assert_detail_starts_with(problem: &Value, part: &str) {
     assert!(problem["detail"].as_str().unwrap().starts_with(part), "{problem}");
 }
 
@@ -171,7 +171,7 @@ fn one_of_each() -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn every_operation_that_may_be_in_one_answers_as_it_does_alone_and_again_under_the_key() {
+async fn every_allowed_operation_responds_as_it_does_alone_and_is_replayed() {
     let (together, ann) = (Node::furnished().await, [("x-quorate-user", "ann")]);
     together
         .send("PATCH", "/v1/users/ann", &[], r#"{"role":"admin"}"#)
@@ -246,11 +246,11 @@ async fn a_refused_operation_is_named_and_undoes_the_others() {
     let before = node.replica.state();
     let nowhere = op("POST", "/v1/rooms/nowhere/messages", json!({"text": "x"}));
     let refused = txn(&node, &[], json!({"then": [stock(1), say("a"), nowhere]})).await;
-    begins(&refused.problem(404, "not_found"), "then[2]: ");
+    assert_detail_starts_with(&refused.problem(404, "not_found"), "then[2]: ");
     let den = op("POST", "/v1/rooms/den/messages", json!({"text": "x"}));
     let otherwise = json!({"if": [{"path": "/v1/users/ann", "absent": true}], "then": [], "else": [say("a"), den]});
     let refused = txn(&node, &[("x-quorate-user", "bob")], otherwise).await;
-    begins(&refused.problem(403, "not_a_member"), "else[1]: ");
+    assert_detail_starts_with(&refused.problem(403, "not_a_member"), "else[1]: ");
     // A malformed operation is refused even in the branch that would not run.
     let bad = txn(
         &node,
@@ -258,14 +258,14 @@ async fn a_refused_operation_is_named_and_undoes_the_others() {
         json!({"then": [say("a")], "else": [op("POST", HALL, json!({"txet": "x"}))]}),
     )
     .await;
-    begins(&bad.problem(400, "bad_request"), "else[0]: ");
+    assert_detail_starts_with(&bad.problem(400, "bad_request"), "else[0]: ");
     let bad = txn(&node, &[], json!({"if": [{"path": "/v1/users", "rev": 1}], "then": []})).await;
-    begins(&bad.problem(400, "bad_request"), "if[0]: ");
+    assert_detail_starts_with(&bad.problem(400, "bad_request"), "if[0]: ");
     assert!(node.replica.state() == before);
 }
 
 #[tokio::test]
-async fn a_lock_is_taken_at_once_or_not_at_all_and_is_never_given_up() {
+async fn a_lock_is_granted_at_once_or_refused_and_is_never_abandoned() {
     let node = Node::new();
     let take = |owner: &str| op("PUT", "/v1/locks/l", json!({"owner": owner, "ttl_ms": 1000}));
     txn(&node, &[], json!({"then": [take("ann")], "else": [take("bob")]}))
@@ -273,14 +273,14 @@ async fn a_lock_is_taken_at_once_or_not_at_all_and_is_never_given_up() {
         .expect(200);
     let refused = txn(&node, &[], json!({"then": [stock(1), take("eve")]})).await;
     let refused = refused.problem(409, "lock_held");
-    begins(&refused, "then[1]: ");
+    assert_detail_starts_with(&refused, "then[1]: ");
     assert_eq!(refused["holders"][0]["owner"], "ann");
     tokio::task::yield_now().await;
     assert_eq!(node.replica.writes.lock().unwrap().len(), 2);
 }
 
 #[tokio::test]
-async fn streams_tell_each_operation_as_a_change_of_its_own() {
+async fn streams_deliver_each_operation_as_a_separate_change() {
     let (node, ann) = (Node::furnished().await, [("x-quorate-user", "ann")]);
     let of_room = Stream::open(&node, "/v1/rooms/den/stream", &ann).await;
     let of_all = Stream::open(&node, "/v1/stream", &ann).await;
@@ -290,11 +290,11 @@ async fn streams_tell_each_operation_as_a_change_of_its_own() {
     let done = done.expect(200).json();
     for mut stream in [of_room, of_all] {
         let events = stream.take(3).await;
-        let told: Vec<_> = events
+        let received: Vec<_> = events
             .iter()
             .map(|it| (it.event.as_str(), it.data["seq"].as_u64().unwrap()))
             .collect();
-        assert_eq!(told, [("message", 1), ("message", 2), ("edit", 1)]);
+        assert_eq!(received, [("message", 1), ("message", 2), ("edit", 1)]);
         assert_eq!(events[1].data["rev"], done["results"][2]["body"]["rev"]);
         assert_eq!(events[2].data["rev"], done["rev"]);
     }
@@ -326,7 +326,7 @@ async fn each_operation_counts_against_the_rate() {
 }
 
 #[tokio::test]
-async fn without_room_for_the_answer_nothing_is_applied() {
+async fn nothing_is_applied_if_the_response_exceeds_the_budget() {
     let node = Node::furnished_with(limits(|limits| limits.answers_bytes_max = 100 << 10)).await;
     txn(&node, &[], json!({"then": vec![say("x"); 128]}))
         .await

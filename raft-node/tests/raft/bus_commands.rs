@@ -92,14 +92,14 @@ impl Store {
         (code, std::io::read_to_string(running.0.stdout.take().unwrap()).unwrap())
     }
 
-    fn done(&self, line: &str) -> String {
+    fn run_ok(&self, line: &str) -> String {
         let (code, printed) = self.run(line, "");
         assert_eq!(code, Some(0), "{line}");
         printed.trim_end().to_owned()
     }
 
     fn json(&self, line: &str) -> Value {
-        serde_json::from_str(&self.done(&format!("{line} --output json"))).unwrap()
+        serde_json::from_str(&self.run_ok(&format!("{line} --output json"))).unwrap()
     }
 
     fn file(&self, name: &str) -> String {
@@ -111,10 +111,10 @@ impl Store {
     }
 }
 
-fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+fn eventually<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + Duration::from_secs(30);
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
         assert!(Instant::now() < until, "timed out waiting for: {what}");
@@ -125,11 +125,11 @@ fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
 #[test]
 fn a_sale_is_written_once_and_a_group_reads_each_change_once() {
     let store = Store::start();
-    store.done("room create tea");
+    store.run_ok("room create tea");
     let rev = store.json("record put stock longjing 12 --if-absent")["rev"].clone();
     assert_eq!(store.run("record put stock longjing 13 --if-absent", "").0, Some(1));
-    store.done("consumer put mailer --events message");
-    store.done("send tea first");
+    store.run_ok("consumer put mailer --events message");
+    store.run_ok("send tea first");
 
     let sale = json!({"if": [{"path": "/v1/records/stock/longjing", "rev": rev}], "then": [
         {"method": "PUT", "path": "/v1/records/stock/longjing", "body": {"value": 11}},
@@ -139,29 +139,29 @@ fn a_sale_is_written_once_and_a_group_reads_each_change_once() {
     assert_eq!(store.run("txn", &from_windows).0, Some(0));
     assert_eq!(store.run("txn", &from_windows), (Some(1), String::new()));
     assert_eq!(store.run("txn", "{\"than\": []}").0, Some(2));
-    assert_eq!(store.done("record get stock longjing"), "11");
+    assert_eq!(store.run_ok("record get stock longjing"), "11");
 
-    let read = [(); 2].map(|()| store.done("consumer read mailer --count 1"));
+    let read = [(); 2].map(|()| store.run_ok("consumer read mailer --count 1"));
     assert!(
         read[0].ends_with("<root> first") && read[1].ends_with("<root> sold"),
         "{read:?}"
     );
-    assert_eq!(store.done("changes --no-follow --events message"), read.join("\n"));
+    assert_eq!(store.run_ok("changes --no-follow --events message"), read.join("\n"));
     let group = store.json("consumer show mailer");
     assert_eq!((&group["acked"], &group["pending"]), (&json!(2), &json!(0)));
 }
 
 #[test]
-fn a_broken_lock_fences_all_who_shared_it() {
+fn breaking_a_lock_fences_all_sharers() {
     let store = Store::start();
-    let tokens = [(); 2].map(|()| store.done("lock acquire schema --shared --ttl 10m"));
+    let tokens = [(); 2].map(|()| store.run_ok("lock acquire schema --shared --ttl 10m"));
     assert_eq!(store.run("lock acquire schema", "").0, Some(1));
     assert_eq!(store.json("lock show schema")["holder_count"], 2);
     let write = |token: &String| store.run(&format!("record put c k 1 --if-lock schema:{token}"), "").0;
     assert_eq!(tokens.each_ref().map(write), [Some(0); 2]);
-    store.done("lock break schema --reason stuck");
+    store.run_ok("lock break schema --reason stuck");
     assert_eq!(tokens.each_ref().map(write), [Some(1); 2]);
-    assert!(store.done("lock show schema").contains("stuck"));
+    assert!(store.run_ok("lock show schema").contains("stuck"));
 }
 
 /// The ttl is longer than the test. So the second candidate can only lead because the first withdraws, which it learns

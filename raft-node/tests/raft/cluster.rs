@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use crate::gates::Gates;
 
 /// The time-out for every wait. It is long enough for a slow machine.
-const PATIENCE: Duration = Duration::from_secs(20);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(crate) struct Node {
     pub(crate) core: Arc<NodeCore<MemoryState>>,
@@ -147,7 +147,7 @@ impl Cluster {
         let free = Arc::new(AtomicU64::new(1 << 30));
         let ended = Arc::new(Mutex::new(None));
         let disk_hangs = Arc::new(AtomicBool::new(false));
-        let (asked, told, hangs) = (free.clone(), ended.clone(), disk_hangs.clone());
+        let (asked, fatal_reason, hangs) = (free.clone(), ended.clone(), disk_hangs.clone());
         let parts = Parts {
             store_id: u128::from(id) * 1000,
             run: RunId(u128::from(id)),
@@ -162,7 +162,7 @@ impl Cluster {
             oldest_unsynced: Arc::new(move || hangs.load(Ordering::Relaxed).then_some(Duration::from_secs(1))),
             metrics: metrics.clone(),
             on_fatal: Arc::new(move |reason| {
-                told.lock().unwrap().get_or_insert(reason);
+                fatal_reason.lock().unwrap().get_or_insert(reason);
             }),
         };
         let stop_peers = CancellationToken::new();
@@ -271,7 +271,7 @@ impl Node {
 
 /// Returns a deadline that any working operation meets.
 pub(crate) fn soon() -> std::time::Instant {
-    std::time::Instant::now() + PATIENCE
+    std::time::Instant::now() + WAIT_TIMEOUT
 }
 
 pub(crate) fn create_room(room: &str) -> Command {
@@ -307,11 +307,11 @@ pub(crate) fn envelope(command: Command) -> Envelope {
     }
 }
 
-/// Polls until the closure returns `Some`, and returns the value. Panics after `PATIENCE`.
-pub(crate) async fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
-    let waited = tokio::time::timeout(PATIENCE, async {
+/// Polls until the closure returns `Some`, and returns the value. Panics after `WAIT_TIMEOUT`.
+pub(crate) async fn until<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+    let waited = tokio::time::timeout(WAIT_TIMEOUT, async {
         loop {
-            if let Some(found) = look() {
+            if let Some(found) = poll() {
                 return found;
             }
             tokio::time::sleep(Duration::from_millis(5)).await;

@@ -70,7 +70,7 @@ async fn a_leader_whose_disk_hangs_hands_over() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_whose_disk_hangs_ends_where_nobody_takes_over() {
+async fn a_leader_whose_disk_hangs_exits_if_no_node_takes_over() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     cluster.at_version(VERSION_MAX).await;

@@ -11,10 +11,10 @@ use raft_node::types::{TypeConfig, to_raft_log_id, to_raft_vote};
 
 use crate::cluster::{Cluster, create_room, send, until};
 
-const WITHIN: Duration = Duration::from_secs(5);
+const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits for a leader and creates the room `hall`. Returns the leader's vote and the ids of the two followers.
-async fn led(cluster: &Cluster) -> (Vote, [u64; 2]) {
+async fn await_leader(cluster: &Cluster) -> (Vote, [u64; 2]) {
     let leader = cluster.leader().await;
     cluster.nodes[leader].write(create_room("hall")).await.unwrap();
     let vote = vote(cluster, leader as u64 + 1).await;
@@ -40,7 +40,7 @@ async fn is_lost(cluster: &Cluster, id: u64, leader: Vote, lost: bool) {
 }
 
 /// Waits until the node knows a leader other than `old`.
-async fn is_replaced(cluster: &Cluster, id: u64, old: Vote) {
+async fn until_replaced(cluster: &Cluster, id: u64, old: Vote) {
     until("one of the others leads", || {
         let leader = cluster.nodes[id as usize - 1].core.live_leader()?;
         (leader != old.leader).then_some(())
@@ -56,10 +56,10 @@ async fn write(cluster: &Cluster, id: u64, text: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
     let cluster = Cluster::start_patient(3).await;
-    let (old, [one, other]) = led(&cluster).await;
+    let (old, [one, other]) = await_leader(&cluster).await;
     cluster.gates.close(old.leader, one);
     cluster.gates.close(old.leader, other);
-    is_replaced(&cluster, one, old).await;
+    until_replaced(&cluster, one, old).await;
     write(&cluster, one, "one").await;
     write(&cluster, other, "other").await;
     let new = vote(&cluster, one).await;
@@ -83,7 +83,7 @@ async fn a_leader_that_a_majority_has_lost_is_replaced_at_once() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_leader_needs_no_new_connection() {
     let cluster = Cluster::start_patient(3).await;
-    let (old, [one, other]) = led(&cluster).await;
+    let (old, [one, other]) = await_leader(&cluster).await;
     for (from, to) in [(one, other), (other, one)] {
         let pool = &cluster.nodes[from as usize - 1].core.pool;
         for purpose in [Purpose::Control, Purpose::Forward, Purpose::Append] {
@@ -94,8 +94,8 @@ async fn a_new_leader_needs_no_new_connection() {
     cluster.gates.seal();
     cluster.gates.close(old.leader, one);
     cluster.gates.close(old.leader, other);
-    is_replaced(&cluster, one, old).await;
-    is_replaced(&cluster, other, old).await;
+    until_replaced(&cluster, one, old).await;
+    until_replaced(&cluster, other, old).await;
     write(&cluster, one, "one").await;
     write(&cluster, other, "other").await;
     assert_eq!(vote(&cluster, one).await.term, old.term + 1);
@@ -105,7 +105,7 @@ async fn a_new_leader_needs_no_new_connection() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_one_node_has_lost_goes_on_leading() {
     let cluster = Cluster::start_patient(3).await;
-    let (leader, [one, other]) = led(&cluster).await;
+    let (leader, [one, other]) = await_leader(&cluster).await;
     cluster.gates.close(leader.leader, one);
     is_lost(&cluster, one, leader, true).await;
     assert_eq!(cluster.nodes[one as usize - 1].core.live_leader(), None);
@@ -127,12 +127,12 @@ async fn a_leader_that_one_node_has_lost_goes_on_leading() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resets_of_all_the_leaders_connections_elect_nobody() {
     let cluster = Cluster::start_patient(3).await;
-    let (leader, [one, other]) = led(&cluster).await;
+    let (leader, [one, other]) = await_leader(&cluster).await;
     for text in 0..100 {
         cluster.gates.reset(leader.leader, one);
         cluster.gates.reset(leader.leader, other);
         // Write through a follower, so that the connections are reopened.
-        write_if_sent(&cluster, one, text).await;
+        try_write(&cluster, one, text).await;
     }
     write(&cluster, other, "last").await;
     for id in 1..=3 {
@@ -143,16 +143,16 @@ async fn resets_of_all_the_leaders_connections_elect_nobody() {
 }
 
 /// Writes a message and ignores the result, because the outcome is unknown if the connection is reset.
-async fn write_if_sent(cluster: &Cluster, id: u64, text: u64) {
+async fn try_write(cluster: &Cluster, id: u64, text: u64) {
     let node = &cluster.nodes[id as usize - 1];
     let _ = node.write(send("hall", text.to_string())).await;
 }
 
 /// A candidate that wrongly claims that the leader is lost gets no vote from the leader or from a connected follower.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failover_that_is_none_gets_no_vote() {
+async fn a_false_failover_gets_no_vote() {
     let cluster = Cluster::start_patient(3).await;
-    let (leader, [one, other]) = led(&cluster).await;
+    let (leader, [one, other]) = await_leader(&cluster).await;
     let campaign = Vote {
         term: leader.term + 1,
         leader: one,
@@ -167,7 +167,7 @@ async fn a_failover_that_is_none_gets_no_vote() {
     let pool = &cluster.nodes[one as usize - 1].core.pool;
     for voter in [leader.leader, other] {
         let request = Request::FailoverVote(VoteAsk::without_leave(&asks));
-        let reply = pool.call(voter, Purpose::Control, request, WITHIN).await.unwrap();
+        let reply = pool.call(voter, Purpose::Control, request, CALL_TIMEOUT).await.unwrap();
         let Reply::Vote(answer) = reply else {
             panic!("unexpected reply: {reply:?}")
         };
@@ -180,7 +180,7 @@ async fn a_failover_that_is_none_gets_no_vote() {
             leader,
             timeout_ms: 100,
         };
-        let reply = pool.call(asked, Purpose::Control, request, WITHIN).await.unwrap();
+        let reply = pool.call(asked, Purpose::Control, request, CALL_TIMEOUT).await.unwrap();
         let Reply::LostLeader(answer) = reply else {
             panic!("unexpected reply: {reply:?}")
         };
@@ -193,7 +193,7 @@ async fn a_failover_that_is_none_gets_no_vote() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hand_over_needs_no_time_out_either() {
     let cluster = Cluster::start_patient(3).await;
-    let (old, [one, _]) = led(&cluster).await;
+    let (old, [one, _]) = await_leader(&cluster).await;
     cluster.nodes[old.leader as usize - 1].core.hand_over().await;
     write(&cluster, one, "handed over").await;
     let new = vote(&cluster, one).await;

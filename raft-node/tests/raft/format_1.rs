@@ -37,7 +37,7 @@ fn unhex(text: &str) -> Vec<u8> {
 }
 
 /// Asserts that the file contains `found`. `UPDATE_SCRIPTS=1` writes the file instead, to record a new format.
-fn assert_is(file: &Path, found: &str) {
+fn assert_file_eq(file: &Path, found: &str) {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() {
         return std::fs::write(file, found).unwrap();
     }
@@ -86,13 +86,13 @@ impl Sent {
 }
 
 #[test]
-fn frames_say_what_they_said() {
+fn frames_decode_as_recorded() {
     let file = file("frames.txt");
     let mut read = String::new();
     for line in text(&file).lines().filter(|line| !line.starts_with(' ')) {
         writeln!(read, "{line}\n  {}", Sent::new(line).read()).unwrap();
     }
-    assert_is(&file, &read);
+    assert_file_eq(&file, &read);
 }
 
 /// Replays a snapshot that a leader of the old build sent, and installs it with this build.
@@ -144,7 +144,7 @@ fn a_snapshot_is_received_and_installed() {
 }
 
 #[test]
-fn memberships_are_what_they_were() {
+fn memberships_decode_as_recorded() {
     let members = |membership: &Membership| {
         let mut out = format!("  voters {:?}\n", membership.get_joint_config());
         for (id, member) in membership.nodes() {
@@ -177,5 +177,5 @@ fn memberships_are_what_they_were() {
         record.removed
     )
     .unwrap();
-    assert_is(&file("memberships.txt"), &read);
+    assert_file_eq(&file("memberships.txt"), &read);
 }

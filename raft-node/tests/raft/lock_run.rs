@@ -23,10 +23,10 @@ enum Renewals {
 /// A mock server with one lock.
 struct Store {
     url: String,
-    heard: Arc<Mutex<Heard>>,
+    state: Arc<Mutex<MockState>>,
 }
 
-struct Heard {
+struct MockState {
     held: bool,
     renewals: Renewals,
     ttl_ms: u64,
@@ -40,38 +40,38 @@ impl Store {
     fn start(held: bool, renewals: Renewals) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
-        let heard = Arc::new(Mutex::new(Heard {
+        let state = Arc::new(Mutex::new(MockState {
             held,
             renewals,
             ttl_ms: 1000,
             grant_after: Duration::ZERO,
             requests: Vec::new(),
         }));
-        let shared = heard.clone();
+        let shared = state.clone();
         std::thread::spawn(move || {
             for socket in listener.incoming() {
-                let heard = shared.clone();
-                std::thread::spawn(move || converse(socket.unwrap(), &heard));
+                let state = shared.clone();
+                std::thread::spawn(move || serve_request(socket.unwrap(), &state));
             }
         });
-        Self { url, heard }
+        Self { url, state }
     }
 
     fn requests(&self) -> Vec<String> {
-        let heard = self.heard.lock().unwrap();
-        heard.requests.iter().map(|(request, _)| request.clone()).collect()
+        let state = self.state.lock().unwrap();
+        state.requests.iter().map(|(request, _)| request.clone()).collect()
     }
 
     /// Returns the arrival time of the first request with this method and path.
-    fn heard_at(&self, wanted: &str) -> SystemTime {
-        let heard = self.heard.lock().unwrap();
-        let found = heard.requests.iter().find(|(request, _)| request == wanted);
+    fn received_at(&self, wanted: &str) -> SystemTime {
+        let state = self.state.lock().unwrap();
+        let found = state.requests.iter().find(|(request, _)| request == wanted);
         found.unwrap().1
     }
 }
 
 /// Serves one request and closes the connection.
-fn converse(mut socket: TcpStream, heard: &Mutex<Heard>) -> Option<()> {
+fn serve_request(mut socket: TcpStream, state: &Mutex<MockState>) -> Option<()> {
     let at = SystemTime::now();
     let mut reader = BufReader::new(socket.try_clone().ok()?);
     let mut line = String::new();
@@ -89,7 +89,7 @@ fn converse(mut socket: TcpStream, heard: &Mutex<Heard>) -> Option<()> {
         }
     }
     reader.read_exact(&mut vec![0; length]).ok()?;
-    let ttl_ms = heard.lock().unwrap().ttl_ms;
+    let ttl_ms = state.lock().unwrap().ttl_ms;
     let granted = format!(r#"{{"lock":"deploy","owner":"o","token":7,"mode":"exclusive","expires_in_ms":{ttl_ms}}}"#);
     let shown = r#"{"lock":"deploy","mode":"exclusive","queue":[],"waiters":0,"last_token":6,"rev":6,
                     "holders":[{"owner":"ann","token":6,"expires_in_ms":900}]}"#;
@@ -100,14 +100,14 @@ fn converse(mut socket: TcpStream, heard: &Mutex<Heard>) -> Option<()> {
         )
     };
     let (held, renewals) = {
-        let mut heard = heard.lock().unwrap();
-        heard.requests.push((request.clone(), at));
-        (heard.held, heard.renewals)
+        let mut state = state.lock().unwrap();
+        state.requests.push((request.clone(), at));
+        (state.held, state.renewals)
     };
     let (status, body) = match request.as_str() {
         "PUT /v1/locks/deploy" if held => (409, problem(409, "lock_held")),
         "PUT /v1/locks/deploy" => {
-            let wait = heard.lock().unwrap().grant_after;
+            let wait = state.lock().unwrap().grant_after;
             std::thread::sleep(wait);
             (200, granted)
         }
@@ -156,17 +156,17 @@ fn start_for(ttl: &str, urls: &[&str], dir: &Path, script: &str) -> Child {
 
 /// Runs the script to completion, with a ttl so long that no renewal is needed.
 fn run(store: &Store, script: &str) -> Output {
-    store.heard.lock().unwrap().ttl_ms = 10_000;
+    store.state.lock().unwrap().ttl_ms = 10_000;
     let dir = TempDir::new().unwrap();
     let running = start_for("10s", &[&store.url], dir.path(), script);
     running.wait_with_output().unwrap()
 }
 
 /// Polls until the closure returns `Some`, and returns the value. Panics after 20 seconds.
-fn eventually<T>(mut look: impl FnMut() -> Option<T>) -> T {
+fn eventually<T>(mut poll: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + Duration::from_secs(20);
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
         assert!(Instant::now() < until, "timed out waiting for the condition");
@@ -202,7 +202,7 @@ fn last_alive(dir: &Path) -> SystemTime {
 }
 
 #[test]
-fn the_command_knows_its_lock_and_its_code_is_the_runs() {
+fn the_command_gets_the_lock_variables_and_its_exit_code_is_passed_on() {
     let store = Store::start(false, Renewals::Granted);
     let ended = run(&store, "echo $QUORATE_LOCK $QUORATE_LOCK_TOKEN; exit 7");
     assert_eq!(ended.status.code(), Some(7), "{ended:?}");
@@ -229,7 +229,7 @@ fn without_the_lock_nothing_runs() {
 }
 
 #[test]
-fn what_the_command_leaves_in_its_group_ends_with_it() {
+fn processes_left_in_the_commands_group_are_killed() {
     let store = Store::start(false, Renewals::Granted);
     let dir = TempDir::new().unwrap();
     let script = "sleep 1000 >/dev/null 2>&1 & echo $! > $DIR/child; exit 3";
@@ -240,9 +240,9 @@ fn what_the_command_leaves_in_its_group_ends_with_it() {
 
 /// A process that is started by a daemon may inherit an ignored SIGCHLD.
 #[test]
-fn who_inherits_that_the_end_of_children_is_ignored_sees_it_all_the_same() {
+fn the_commands_exit_is_noticed_even_if_sigchld_was_ignored() {
     let store = Store::start(false, Renewals::Granted);
-    store.heard.lock().unwrap().ttl_ms = 10_000;
+    store.state.lock().unwrap().ttl_ms = 10_000;
     // Use `env`, because not every shell can ignore SIGCHLD for its children.
     let ended = Command::new("env")
         .args(["--ignore-signal=CHLD", env!("CARGO_BIN_EXE_quorate")])
@@ -261,7 +261,7 @@ fn who_inherits_that_the_end_of_children_is_ignored_sees_it_all_the_same() {
 fn a_lock_whose_renewal_fails_after_the_wait_is_given_back() {
     // The grant takes more than a third of the ttl, so the lock must be renewed first. No renewal is answered.
     let store = Store::start(false, Renewals::Silent);
-    store.heard.lock().unwrap().grant_after = Duration::from_millis(400);
+    store.state.lock().unwrap().grant_after = Duration::from_millis(400);
     let dir = TempDir::new().unwrap();
     let ended = start(&[&store.url], dir.path(), "echo here")
         .wait_with_output()
@@ -273,9 +273,9 @@ fn a_lock_whose_renewal_fails_after_the_wait_is_given_back() {
     // The lock is also released if a signal arrives during that renewal.
     let store = Store::start(false, Renewals::Silent);
     {
-        let mut heard = store.heard.lock().unwrap();
-        heard.grant_after = Duration::from_millis(3400);
-        heard.ttl_ms = 10_000;
+        let mut state = store.state.lock().unwrap();
+        state.grant_after = Duration::from_millis(3400);
+        state.ttl_ms = 10_000;
     }
     let dir = TempDir::new().unwrap();
     let running = start_for("10s", &[&store.url], dir.path(), "echo here");
@@ -292,7 +292,7 @@ fn the_lock_is_renewed_past_a_node_that_is_paused() {
     let paused = Store::start(false, Renewals::Silent);
     let live = Store::start(false, Renewals::Granted);
     for store in [&paused, &live] {
-        store.heard.lock().unwrap().ttl_ms = 3000;
+        store.state.lock().unwrap().ttl_ms = 3000;
     }
     let dir = TempDir::new().unwrap();
     let ended = start_for("3s", &[&paused.url, &live.url], dir.path(), "sleep 4")
@@ -309,7 +309,7 @@ fn the_lock_is_renewed_past_a_node_that_is_paused() {
 }
 
 #[test]
-fn a_lock_that_cannot_be_renewed_ends_the_command_before_it_is_anothers() {
+fn a_failed_renewal_kills_the_command_before_the_lock_expires() {
     let store = Store::start(false, Renewals::Silent);
     let dir = TempDir::new().unwrap();
     let ended = start(&[&store.url], dir.path(), STUBBORN).wait_with_output().unwrap();
@@ -318,7 +318,7 @@ fn a_lock_that_cannot_be_renewed_ends_the_command_before_it_is_anothers() {
         String::from_utf8_lossy(&ended.stderr).contains("could not be renewed in time"),
         "{ended:?}"
     );
-    let granted = store.heard_at("PUT /v1/locks/deploy");
+    let granted = store.received_at("PUT /v1/locks/deploy");
     assert!(last_alive(dir.path()) < granted + Duration::from_secs(1));
     for name in ["command", "child"] {
         assert!(!is_alive(process_of(dir.path().join(name))), "{name}");
@@ -363,7 +363,7 @@ fn the_command_dies_with_a_run_that_is_killed() {
     let store = Store::start(false, Renewals::Granted);
     let dir = TempDir::new().unwrap();
     // Use a long ttl, so that it cannot be expiry that kills the command.
-    store.heard.lock().unwrap().ttl_ms = 600_000;
+    store.state.lock().unwrap().ttl_ms = 600_000;
     let mut running = start_for("10m", &[&store.url], dir.path(), STUBBORN);
     let processes = ["command", "child"].map(|name| process_of(dir.path().join(name)));
     running.kill().unwrap();

@@ -12,7 +12,7 @@ use quorate_state_machine::{
 
 use crate::cluster::{Cluster, Node, soon, until};
 
-fn ask(node: &Node, ttl_ms: u64, wait_ms: u64) -> Command {
+fn acquire(node: &Node, ttl_ms: u64, wait_ms: u64) -> Command {
     Command::AcquireLock(AcquireLock {
         lock: "l".to_owned(),
         owner: format!("at {}", node.core.book.id),
@@ -38,7 +38,7 @@ fn wait(written: Written) -> (LockId, Revision) {
     }
 }
 
-async fn shown(node: &Node) -> Lock {
+async fn get_lock(node: &Node) -> Lock {
     let lock = GetLock { lock: "l".to_owned() };
     node.read(lock, Level::Linearizable).await.unwrap()
 }
@@ -64,14 +64,14 @@ async fn outcome_of(node: &Node, (lock, since): (LockId, Revision)) -> LockWait 
 /// No client writes while the ttl runs out. The leader proposes a tick, and a waiter on a follower is woken. This also
 /// checks that the first command after the start waits until the cluster version is raised.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn time_passes_by_itself() {
+async fn a_lock_expires_without_client_writes() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let (first, second) = (&cluster.nodes[leader], &cluster.nodes[(leader + 1) % 3]);
     let before = Instant::now();
-    let held = token(first.write(ask(first, 2000, 0)).await.unwrap());
-    let waiting = wait(second.write(ask(second, 60_000, 20_000)).await.unwrap());
-    let in_vain = wait(first.write(ask(first, 60_000, 100)).await.unwrap());
+    let held = token(first.write(acquire(first, 2000, 0)).await.unwrap());
+    let waiting = wait(second.write(acquire(second, 60_000, 20_000)).await.unwrap());
+    let in_vain = wait(first.write(acquire(first, 60_000, 100)).await.unwrap());
     assert_eq!(outcome_of(first, in_vain).await, LockWait::Over);
     let LockWait::Granted { token: next, .. } = outcome_of(second, waiting).await else {
         panic!("the lock must be granted when the first ttl expires");
@@ -89,14 +89,14 @@ async fn time_passes_by_itself() {
 /// Time without a leader does not count towards a ttl, so a failover does not make a lock expire. Waiters on surviving
 /// nodes keep their places in the queue.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failover_takes_nothing_from_a_ttl() {
+async fn a_failover_does_not_shorten_a_ttl() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let ttl = Duration::from_millis(1500);
     let second = &cluster.nodes[(leader + 1) % 3];
     let before = Instant::now();
-    let held = token(second.write(ask(second, 1500, 0)).await.unwrap());
-    let waiting = wait(second.write(ask(second, 60_000, 20_000)).await.unwrap());
+    let held = token(second.write(acquire(second, 1500, 0)).await.unwrap());
+    let waiting = wait(second.write(acquire(second, 60_000, 20_000)).await.unwrap());
     cluster.nodes[leader].stop().await;
     let LockWait::Granted { token: next, .. } = outcome_of(second, waiting).await else {
         panic!("a waiter on a surviving node must get the lock");
@@ -117,19 +117,19 @@ async fn stop_all_but(cluster: &Cluster, stopped: usize) {
 /// A dead node cannot cancel its own waiters, so the leader drops them. Otherwise the next waiter would have to wait a
 /// full ttl for each of them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waited_at_a_dead_node_is_dropped() {
+async fn waiters_on_a_dead_node_are_dropped() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let (first, dead) = (&cluster.nodes[leader], &cluster.nodes[(leader + 1) % 3]);
-    let held = token(first.write(ask(first, 60_000, 0)).await.unwrap());
+    let held = token(first.write(acquire(first, 60_000, 0)).await.unwrap());
     for _ in 0..300 {
-        wait(dead.write(ask(dead, 60_000, 60_000)).await.unwrap());
+        wait(dead.write(acquire(dead, 60_000, 60_000)).await.unwrap());
     }
-    let waiting = wait(first.write(ask(first, 60_000, 60_000)).await.unwrap());
-    assert_eq!(shown(first).await.waiters, 301);
+    let waiting = wait(first.write(acquire(first, 60_000, 60_000)).await.unwrap());
+    assert_eq!(get_lock(first).await.waiters, 301);
     dead.stop().await;
     let left = async {
-        while shown(first).await.waiters > 1 {
+        while get_lock(first).await.waiters > 1 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
@@ -149,18 +149,18 @@ async fn who_waited_at_a_dead_node_is_dropped() {
 /// The remaining ttl that a node reports keeps falling even without new entries, and the node's clock is never behind
 /// the entries that it has applied.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_clock_is_reckoned_on() {
+async fn the_clock_advances_between_entries() {
     let cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     let first = &cluster.nodes[leader];
-    token(first.write(ask(first, 60_000, 0)).await.unwrap());
-    let expires_ms = shown(first).await.holder.unwrap().expires_ms;
+    token(first.write(acquire(first, 60_000, 0)).await.unwrap());
+    let expires_ms = get_lock(first).await.holder.unwrap().expires_ms;
     let left = |node: &Node| expires_ms.saturating_sub(node.core.status().elapsed_ms);
     let at_first = left(first);
     assert!(at_first <= 60_000);
     until("time has passed", || (left(first) < at_first).then_some(())).await;
     for node in &cluster.nodes {
-        shown(node).await;
+        get_lock(node).await;
         assert!(left(node) <= 60_000);
     }
     cluster.stop().await;

@@ -166,7 +166,7 @@ async fn a_change_that_would_cost_the_quorum_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_goes_to_the_one_who_is_named() {
+async fn leadership_is_transferred_to_the_named_node() {
     let cluster = Cluster::start(3).await;
     for to in [2, 3, 1, 1] {
         let asked = &cluster.nodes[cluster.leader().await % 3].core;

@@ -76,7 +76,7 @@ async fn rocksdb_passes_openrafts_suite() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_twins_pass_openrafts_suite() {
+async fn the_memory_stores_pass_openrafts_suite() {
     Suite::<TypeConfig, _, _, InMemory, _>::test_all(InMemory)
         .await
         .unwrap();

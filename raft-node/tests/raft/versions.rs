@@ -22,7 +22,7 @@ use crate::membership::new_node;
 
 /// Long enough for several member polls, which happen at least twice a second. Sleeping is the only way to check that
 /// they change nothing.
-const SOME_SURVEYS: Duration = Duration::from_millis(1200);
+const SEVERAL_POLLS: Duration = Duration::from_millis(1200);
 
 fn too_new(whose: &str) -> String {
     format!("the cluster is at version {VERSION_MAX}, {whose} supports 1 to 1: use a newer build")
@@ -37,7 +37,7 @@ async fn the_version_rises_once_when_all_nodes_support_it() {
     assert_eq!(status.version, VERSION_MAX);
     // The leader does not propose the upgrade again.
     let index = cluster.nodes[0].core.applied.borrow().index();
-    tokio::time::sleep(SOME_SURVEYS).await;
+    tokio::time::sleep(SEVERAL_POLLS).await;
     assert_eq!(cluster.nodes[0].core.applied.borrow().index(), index);
     let written = cluster.nodes[0].write(create_room("lobby")).await.unwrap();
     assert_eq!(written.outcome.revision.0, 1, "the first change that clients see");
@@ -49,11 +49,11 @@ async fn the_version_rises_once_when_all_nodes_support_it() {
 async fn one_older_node_holds_the_version_back_and_is_named() {
     let mut cluster = Cluster::start_mixed(3, &[3]).await;
     let leader = cluster.leader().await;
-    let stranger = cluster.start_stranger(4).await;
+    let non_member = cluster.start_stranger(4).await;
     // Give the leader time to poll all members a few times.
-    tokio::time::sleep(SOME_SURVEYS).await;
+    tokio::time::sleep(SEVERAL_POLLS).await;
     let asked = &cluster.nodes[leader].core;
-    let refused = asked.add_node(new_node(stranger.clone(), Some(2)), soon()).await;
+    let refused = asked.add_node(new_node(non_member.clone(), Some(2)), soon()).await;
     let Err(AdminError::Conflict(why)) = refused else {
         panic!("not refused: {refused:?}")
     };
@@ -63,7 +63,7 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
          node 3 (its build supports 1 to 1)"
     );
     // Version 1 features still work, so the node can be added without replacing another.
-    asked.add_node(new_node(stranger, None), soon()).await.unwrap();
+    asked.add_node(new_node(non_member, None), soon()).await.unwrap();
     until("the node is a voter", || {
         asked.raft.voter_ids().any(|id| id == 4).then_some(())
     })
@@ -84,7 +84,7 @@ async fn one_older_node_holds_the_version_back_and_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_candidate_that_cannot_follow_is_refused_when_it_is_contacted() {
+async fn a_new_node_with_too_old_a_build_is_refused() {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.leader().await;
     cluster.at_version(VERSION_MAX).await;
@@ -104,7 +104,7 @@ async fn a_candidate_that_cannot_follow_is_refused_when_it_is_contacted() {
 
 /// The leader never raises the version beyond what a member supports, so this test proposes the command directly.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_sees_a_version_beyond_its_build_ends_and_the_others_go_on() {
+async fn a_node_exits_at_an_unsupported_version_and_the_others_continue() {
     let mut cluster = Cluster::start_mixed(3, &[3]).await;
     cluster.leader().await;
     cluster.nodes[0]
@@ -130,8 +130,8 @@ fn older_machine(
     let metrics = Metrics::new(&Registry::new()).unwrap();
     let snapshots = Snapshots::open(state.clone(), &dir.join("snapshot")).unwrap();
     let (_, flushed) = tokio::sync::watch::channel(None::<LogId>);
-    let told = ended.clone();
-    let on_fatal = Arc::new(move |reason| *told.lock().unwrap() = Some(reason));
+    let fatal_reason = ended.clone();
+    let on_fatal = Arc::new(move |reason| *fatal_reason.lock().unwrap() = Some(reason));
     let watchers = Arc::new(Watchers::default());
     Machine::open(
         state,

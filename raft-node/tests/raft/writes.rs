@@ -69,7 +69,7 @@ async fn a_follower_redirects_when_asked_to() {
 
 /// A refused request is still recorded in the audit if the node shuts down a moment later.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_goes_down_writes_nothing_but_what_the_audit_is_told() {
+async fn a_stopping_node_writes_only_audit_notes() {
     let cluster = Cluster::start(3).await;
     cluster.at_version(VERSION_MAX).await;
     let leader = cluster.leader().await;

@@ -21,7 +21,7 @@ fn folder() -> PathBuf {
 }
 
 /// Returns the directory of the fixtures that are shared with the state machine's tests.
-fn meaning() -> PathBuf {
+fn shared_fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("state-machine/tests/format-1")
 }
 
@@ -108,7 +108,7 @@ impl Opened {
 }
 
 /// Asserts that the file contains `found`. `UPDATE_SCRIPTS=1` writes the file instead, to record a new format.
-fn assert_is(file: &Path, found: &str) {
+fn assert_file_eq(file: &Path, found: &str) {
     if std::env::var_os("UPDATE_SCRIPTS").is_some() {
         return std::fs::write(file, found).unwrap();
     }
@@ -122,14 +122,14 @@ fn assert_is(file: &Path, found: &str) {
 #[test]
 fn a_directory_opens_with_its_whole_log() {
     let opened = Opened::new("whole", 1);
-    assert_is(&folder().join("whole.txt"), &opened.summary());
-    assert_is(&meaning().join("log.txt"), &opened.entries());
-    assert_is(&meaning().join("rows.txt"), &opened.rows());
+    assert_file_eq(&folder().join("whole.txt"), &opened.summary());
+    assert_file_eq(&shared_fixtures().join("log.txt"), &opened.entries());
+    assert_file_eq(&shared_fixtures().join("rows.txt"), &opened.rows());
 }
 
 #[test]
 fn a_directory_opens_that_began_with_a_snapshot() {
     let opened = Opened::new("from-snapshot", 5);
-    assert_is(&folder().join("from-snapshot.txt"), &opened.summary());
-    assert_is(&meaning().join("rows.txt"), &opened.rows());
+    assert_file_eq(&folder().join("from-snapshot.txt"), &opened.summary());
+    assert_file_eq(&shared_fixtures().join("rows.txt"), &opened.rows());
 }

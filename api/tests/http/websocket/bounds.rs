@@ -26,7 +26,7 @@ async fn until(what: impl Fn() -> bool) {
 }
 
 #[tokio::test]
-async fn beyond_the_bound_of_requests_a_socket_is_not_read_and_loses_nothing() {
+async fn reading_pauses_at_the_request_limit_and_loses_nothing() {
     let node = Served::start(|limits| limits.socket_in_flight_max = 3).await;
     node.room().await;
     let mut socket = Socket::open(&node, &[]).await;
@@ -51,7 +51,7 @@ async fn beyond_the_bound_of_requests_a_socket_is_not_read_and_loses_nothing() {
 }
 
 #[tokio::test]
-async fn beyond_the_bound_of_bytes_neither() {
+async fn reading_pauses_at_the_byte_limit_and_loses_nothing() {
     let node = Served::start(|limits| limits.body_bytes_max = 1000).await;
     node.room().await;
     let mut socket = Socket::open(&node, &[]).await;
@@ -97,7 +97,7 @@ async fn full_classes_of_requests_refuse_each_frame_and_keep_the_socket() {
 }
 
 #[tokio::test]
-async fn one_socket_too_many_is_told_so_and_a_place_comes_back() {
+async fn a_socket_over_the_limit_is_refused_until_another_closes() {
     let node = Served::start(|limits| limits.sockets_max = 1).await;
     let socket = Socket::open(&node, &[]).await;
     node.until_metric(r#"requests_in_flight{class="sockets"} 1"#).await;
@@ -109,7 +109,7 @@ async fn one_socket_too_many_is_told_so_and_a_place_comes_back() {
 }
 
 #[tokio::test]
-async fn a_socket_is_a_connection_and_outlives_what_is_idle() {
+async fn a_socket_counts_as_a_connection_and_outlives_idle_time_outs() {
     let node = Served::start(|limits| {
         limits.keep_alive_timeout = Duration::from_millis(1);
         limits.header_read_timeout = SHORT;
@@ -160,7 +160,7 @@ async fn every_frame_counts_against_its_users_rate() {
 }
 
 #[tokio::test]
-async fn who_does_not_take_his_answers_is_cut_and_nobody_else_notices() {
+async fn a_client_that_does_not_read_is_disconnected_without_affecting_others() {
     let node = Served::start(|limits| limits.slow_consumer_after = SHORT).await;
     node.room().await;
     let mut slow = Socket::open(&node, &[]).await;
@@ -182,7 +182,7 @@ async fn who_does_not_take_his_answers_is_cut_and_nobody_else_notices() {
 }
 
 #[tokio::test]
-async fn who_is_silent_is_asked_and_who_does_not_answer_is_cut() {
+async fn an_idle_client_is_pinged_and_disconnected_if_it_does_not_answer() {
     let node = Served::start(|limits| limits.socket_ping_interval = SHORT).await;
     let _dead = Socket::open(&node, &[]).await;
     let mut living = Socket::open(&node, &[]).await;
@@ -202,7 +202,7 @@ async fn who_is_silent_is_asked_and_who_does_not_answer_is_cut() {
 }
 
 #[tokio::test]
-async fn a_frame_that_drips_is_cut() {
+async fn a_frame_that_arrives_too_slowly_closes_the_socket() {
     let node = Served::start(|limits| limits.body_window = SHORT).await;
     let mut socket = Socket::open(&node, &[]).await;
     let mut other = Socket::open(&node, &[]).await;
@@ -228,7 +228,7 @@ async fn a_frame_that_drips_is_cut() {
 }
 
 #[tokio::test]
-async fn what_arrives_of_frames_counts_against_all_bodies() {
+async fn partial_frames_count_against_the_body_budget() {
     let node = Served::start(|limits| limits.bodies_bytes_max = 100 << 10).await;
     let mut socket = Socket::open(&node, &[]).await;
     let mut other = Socket::open(&node, &[]).await;
@@ -266,7 +266,7 @@ async fn a_socket_gives_the_buffer_of_a_long_frame_back() {
 }
 
 #[tokio::test]
-async fn a_shutdown_answers_what_is_at_work_and_then_says_so() {
+async fn a_shutdown_answers_pending_sends_and_then_closes() {
     let node = Served::start(|_| ()).await;
     node.room().await;
     let mut socket = Socket::open(&node, &[]).await;

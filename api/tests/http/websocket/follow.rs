@@ -31,17 +31,17 @@ async fn one_socket_sends_and_follows() {
 
     let send = json!({"id": "s", "type": "send", "room": "tea", "text": "hi"});
     socket.say(send).await;
-    let (mut sent, mut heard) = (Value::Null, Value::Null);
-    while sent.is_null() || heard.is_null() {
+    let (mut sent, mut received) = (Value::Null, Value::Null);
+    while sent.is_null() || received.is_null() {
         let frame = socket.hear().await;
         match frame["type"].as_str().unwrap() {
             "sent" => sent = frame,
-            _ if frame["event"] == "message" => heard = frame,
+            _ if frame["event"] == "message" => received = frame,
             _ => assert_eq!(frame["event"], "bookmark"),
         }
     }
     assert_eq!(
-        (&heard["data"]["seq"], &heard["position"]),
+        (&received["data"]["seq"], &received["position"]),
         (&sent["seq"], &sent["position"])
     );
 
@@ -50,7 +50,7 @@ async fn one_socket_sends_and_follows() {
     let again = json!({"id": "f", "type": "follow", "position": began["position"]});
     assert_eq!(other.ask(again).await["position"], began["position"]);
     assert_eq!(event(&mut other).await.0, "member");
-    assert_eq!(event(&mut other).await.1, heard["data"]);
+    assert_eq!(event(&mut other).await.1, received["data"]);
 }
 
 /// Each page of the backlog fills the caller's share of the response budget, so the next page can only be read after a
@@ -82,7 +82,7 @@ async fn sockets_with_a_backlog_take_turns_and_get_all_of_it() {
 
 /// This is the largest possible event, because each control character takes six bytes in JSON.
 #[tokio::test]
-async fn a_text_of_control_characters_is_told_too() {
+async fn a_text_of_control_characters_is_delivered() {
     let node = Served::start(|_| ()).await;
     node.room().await;
     node.request("POST", "/v1/users", r#"{"user":"ann"}"#).await;
@@ -99,7 +99,7 @@ async fn a_text_of_control_characters_is_told_too() {
 }
 
 #[tokio::test]
-async fn what_cannot_be_followed_is_refused_and_the_socket_goes_on() {
+async fn an_invalid_follow_is_refused_and_the_socket_stays_open() {
     let node = Served::start(|_| ()).await;
     node.room().await;
     node.request("POST", "/v1/users", r#"{"user":"ann"}"#).await;

@@ -10,7 +10,7 @@ use crate::contract;
 use crate::sockets::Served;
 
 #[tokio::test]
-async fn a_frame_that_cannot_be_read_is_refused_and_the_socket_goes_on() {
+async fn a_malformed_frame_is_refused_and_the_socket_stays_open() {
     let node = Served::start(|_| ()).await;
     node.room().await;
     let mut socket = Socket::open(&node, &[]).await;
@@ -57,7 +57,7 @@ async fn a_frame_that_cannot_be_read_is_refused_and_the_socket_goes_on() {
 }
 
 #[tokio::test]
-async fn what_may_be_said_is_in_the_document() {
+async fn the_openapi_document_allows_valid_client_frames() {
     for frame in [
         json!({"id": "1", "type": "ping"}),
         json!({"id": "1", "type": "follow"}),
@@ -72,7 +72,7 @@ async fn what_may_be_said_is_in_the_document() {
 }
 
 #[tokio::test]
-async fn a_frame_beyond_the_bound_ends_the_socket_after_what_was_at_work_is_answered() {
+async fn an_oversized_frame_closes_the_socket_after_pending_sends_are_answered() {
     let node = Served::start(|limits| limits.body_bytes_max = 1000).await;
     node.room().await;
     let mut socket = Socket::open(&node, &[]).await;
@@ -89,7 +89,7 @@ async fn a_frame_beyond_the_bound_ends_the_socket_after_what_was_at_work_is_answ
 }
 
 #[tokio::test]
-async fn a_frame_in_parts_is_one_and_its_bound_is_that_of_the_whole() {
+async fn fragments_are_joined_and_limited_as_one_frame() {
     let node = Served::start(|limits| limits.body_bytes_max = 1000).await;
     node.room().await;
     // Builds one fragment of a text message, masked with zeros. Only the last fragment has FIN set.
@@ -123,7 +123,7 @@ async fn a_frame_in_parts_is_one_and_its_bound_is_that_of_the_whole() {
 }
 
 #[tokio::test]
-async fn what_is_no_websocket_ends_it() {
+async fn a_protocol_violation_closes_the_socket() {
     let node = Served::start(|_| ()).await;
     for (bytes, code) in [
         // In order: no mask, a reserved bit, a continuation without a start, an unknown opcode, and truncated UTF-8.
@@ -143,7 +143,7 @@ async fn what_is_no_websocket_ends_it() {
 }
 
 #[tokio::test]
-async fn a_client_may_close_and_nobody_waits_for_it() {
+async fn a_close_by_the_client_does_not_wait_for_pending_sends() {
     let node = Served::start(|_| ()).await;
     node.room().await;
     let mut socket = Socket::open(&node, &[]).await;

@@ -106,7 +106,7 @@ async fn many_in_flight_are_answered_by_their_ids_as_they_are_done() {
 }
 
 #[tokio::test]
-async fn a_client_id_makes_a_send_safe_to_repeat_through_either_door() {
+async fn a_client_id_makes_a_send_safe_to_repeat_over_either_transport() {
     let (served, node) = furnished().await;
     let mut socket = Socket::open(&served, &[("x-quorate-user", "ann")]).await;
     let frame =
@@ -132,7 +132,7 @@ async fn a_client_id_makes_a_send_safe_to_repeat_through_either_door() {
 }
 
 #[tokio::test]
-async fn a_key_holds_for_both_doors_and_remembers_refusals() {
+async fn a_key_applies_to_both_transports_and_remembers_refusals() {
     let (served, node) = furnished().await;
     let mut socket = Socket::open(&served, &[("x-quorate-user", "bob")]).await;
     let key = [("x-quorate-user", "bob"), ("idempotency-key", "k-1")];
@@ -177,12 +177,12 @@ async fn a_key_holds_for_both_doors_and_remembers_refusals() {
 }
 
 /// Returns the problem without the fields that differ between HTTP and WebSocket.
-fn told(problem: &Value) -> Value {
-    let mut told = problem.clone();
-    let fields = told.as_object_mut().unwrap();
+fn comparable(problem: &Value) -> Value {
+    let mut comparable = problem.clone();
+    let fields = comparable.as_object_mut().unwrap();
     fields.remove("request_id");
     fields.remove("retry_after_ms");
-    told
+    comparable
 }
 
 /// The user, the room, the body, and extra headers as (name, header value, value of the equivalent frame field).
@@ -194,7 +194,7 @@ type Case = (
 );
 
 #[tokio::test]
-async fn what_http_refuses_a_socket_refuses_in_the_same_words() {
+async fn refusals_are_the_same_as_over_http() {
     let (served, node) = furnished().await;
     let long = "x".repeat(65_537);
     let large = json!({"a": "x".repeat(64 << 10)});
@@ -249,14 +249,14 @@ async fn what_http_refuses_a_socket_refuses_in_the_same_words() {
         }
         let mut socket = Socket::open(&served, &[("x-quorate-user", user), ("x-request-id", "r")]).await;
         let answer = socket.ask(frame).await;
-        assert_eq!(told(&answer["problem"]), told(&reply.json()), "{n}");
+        assert_eq!(comparable(&answer["problem"]), comparable(&reply.json()), "{n}");
         assert_eq!(answer["problem"]["request_id"], "r/x");
         assert!(served.replica.state() == before, "{n} has changed something");
     }
 }
 
 #[tokio::test]
-async fn what_the_cluster_cannot_do_is_told_with_its_outcome_and_the_socket_stays() {
+async fn cluster_errors_report_their_outcome_and_the_socket_stays_open() {
     let (served, node) = furnished().await;
     let mut socket = Socket::open(&served, &[]).await;
     for (error, retry_after_ms) in [
@@ -273,7 +273,7 @@ async fn what_the_cluster_cannot_do_is_told_with_its_outcome_and_the_socket_stay
         let answer = socket
             .ask(json!({"id": "1", "type": "send", "room": "hall", "text": "a"}))
             .await;
-        assert_eq!(told(&answer["problem"]), told(&reply.json()), "{error}");
+        assert_eq!(comparable(&answer["problem"]), comparable(&reply.json()), "{error}");
         let unknown = matches!(error, ReplicaError::CommitUnknown(_));
         assert_eq!(
             answer["problem"]["outcome"],
@@ -295,7 +295,7 @@ async fn what_the_cluster_cannot_do_is_told_with_its_outcome_and_the_socket_stay
 }
 
 #[tokio::test]
-async fn a_time_out_is_each_sends_own() {
+async fn each_send_has_its_own_time_out() {
     let (served, _) = furnished().await;
     let mut socket = Socket::open(&served, &[]).await;
     served.replica.hold(true);
@@ -311,7 +311,7 @@ async fn a_time_out_is_each_sends_own() {
 
 /// The test replica panics on a request whose id ends in `panic`. Other requests on the socket are not affected.
 #[tokio::test]
-async fn a_defect_costs_one_answer() {
+async fn a_panic_fails_only_one_request() {
     let (served, _) = furnished().await;
     let mut socket = Socket::open(&served, &[]).await;
     socket.send("panic", "a").await;

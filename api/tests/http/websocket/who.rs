@@ -91,7 +91,7 @@ async fn a_token_comes_in_a_header_or_as_a_subprotocol() {
 }
 
 #[tokio::test]
-async fn a_request_that_is_no_handshake_hears_so() {
+async fn a_request_without_a_handshake_is_refused() {
     let node = Served::start(|_| ()).await;
     let answer = node.request("GET", "/v1/ws", "").await;
     assert!(
@@ -101,7 +101,7 @@ async fn a_request_that_is_no_handshake_hears_so() {
 }
 
 #[tokio::test]
-async fn the_end_of_a_session_ends_its_socket_after_what_was_at_work_is_answered() {
+async fn signing_out_closes_the_socket_after_pending_sends_are_answered() {
     let node = served(true).await;
     let token = sign_in(&node).await;
     let bearer = format!("Bearer {token}");
@@ -127,7 +127,7 @@ async fn the_end_of_a_session_ends_its_socket_after_what_was_at_work_is_answered
     tokio::io::AsyncWriteExt::write_all(&mut signing_out, format!("{head}{bearer}\r\n\r\n").as_bytes())
         .await
         .unwrap();
-    let closed = socket.hear_until_closed(&node).await;
+    let closed = socket.expect_sent_then_close(&node).await;
     assert_eq!(closed, close(4401, "unauthenticated"));
     root.is_alive().await;
     assert_eq!(
@@ -138,7 +138,7 @@ async fn the_end_of_a_session_ends_its_socket_after_what_was_at_work_is_answered
 
 impl Socket {
     /// Releases the held outcomes, expects the response to the pending send, and returns the close code and reason.
-    async fn hear_until_closed(&mut self, node: &Served) -> Option<(u16, String)> {
+    async fn expect_sent_then_close(&mut self, node: &Served) -> Option<(u16, String)> {
         node.replica.hold_outcomes(false);
         let answer = self.hear().await;
         assert_eq!(

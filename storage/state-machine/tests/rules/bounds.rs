@@ -26,39 +26,39 @@ fn create_room(room: String, members: Vec<String>) -> Envelope {
     }))
 }
 
-fn all_done(world: &mut World, commands: &[Envelope]) {
+fn apply_ok(world: &mut World, commands: &[Envelope]) {
     for outcome in world.entry(EntryMeta::default(), commands) {
         outcome.response.unwrap();
     }
 }
 
-type Way = fn(&World, Caller, Position) -> Answered<NewsPage>;
+type FeedQuery = fn(&World, Caller, Position) -> Answered<NewsPage>;
 
 /// Reads the user's whole feed after a revision, page by page.
-fn everything(world: &World, way: Way, user: &str, after: Revision) -> Vec<News> {
+fn read_feed(world: &World, feed_query: FeedQuery, user: &str, after: Revision) -> Vec<News> {
     let mut position = Position::after(Epoch::FIRST, SpaceId::MAIN, after);
-    let mut told = Vec::new();
+    let mut received = Vec::new();
     loop {
-        let page = way(world, Caller::User(user.to_owned()), position).answer.unwrap();
+        let page = feed_query(world, Caller::User(user.to_owned()), position).answer.unwrap();
         // A page may exceed its limit, because a change is never split unless it is a batch.
         assert!(page.news.len() < 256 + 300, "{}", page.news.len());
         // Skip profile events, because the two feed queries report them differently.
-        let told_alike = |news: &News| !matches!(news.body, NewsBody::Profile(_) | NewsBody::AllProfiles);
-        told.extend(page.news.into_iter().filter(told_alike));
+        let is_comparable = |news: &News| !matches!(news.body, NewsBody::Profile(_) | NewsBody::AllProfiles);
+        received.extend(page.news.into_iter().filter(is_comparable));
         assert_ne!(page.next, position, "the position must advance");
         position = page.next;
         if !page.more {
-            return told;
+            return received;
         }
     }
 }
 
 #[test]
-fn a_feed_comes_in_pages_by_either_way() {
+fn both_feed_queries_return_the_same_events_in_pages() {
     const ROOMS: usize = 300;
     let mut world = World::default();
     let room = |n: usize| create_room(format!("r{n}"), vec!["a".to_owned(), "b".to_owned()]);
-    all_done(
+    apply_ok(
         &mut world,
         &[root(RaiseVersion { to: 4 }.into()), create_user("a"), create_user("b")],
     );
@@ -69,26 +69,26 @@ fn a_feed_comes_in_pages_by_either_way() {
         }
         send
     };
-    all_done(&mut world, &(0..ROOMS).map(room).collect::<Vec<_>>());
+    apply_ok(&mut world, &(0..ROOMS).map(room).collect::<Vec<_>>());
     let begun = world.query(Caller::Root, GetPosition).revision;
     // Write batches that span several pages, many small sends, and a rename that emits an event in every room.
-    all_done(&mut world, &[send(1, 1000), send(2, 1000), send(1, 1)]);
-    all_done(&mut world, &(0..900).map(|n| send(n % ROOMS, 1)).collect::<Vec<_>>());
+    apply_ok(&mut world, &[send(1, 1000), send(2, 1000), send(1, 1)]);
+    apply_ok(&mut world, &(0..900).map(|n| send(n % ROOMS, 1)).collect::<Vec<_>>());
     let rename = UpdateUser {
         user: "b".to_owned(),
         name: Since(Some("c".to_owned())),
         ..UpdateUser::default()
     };
-    all_done(&mut world, &[root(rename.into()), send(7, 2)]);
+    apply_ok(&mut world, &[root(rename.into()), send(7, 2)]);
 
-    let all = |way| everything(&world, way, "a", begun);
+    let all = |feed_query| read_feed(&world, feed_query, "a", begun);
     let (near, far) = (all(World::news), all(World::news_of_rooms));
     assert_eq!(near.len(), 2001 + 900 + ROOMS + 2);
     assert_eq!(by_room(&near), by_room(&far));
 }
 
 #[test]
-fn whoever_comes_back_begins_with_the_summary() {
+fn a_member_who_rejoins_starts_with_the_room_summary() {
     let mut world = World::default();
     let raise = root(RaiseVersion { to: 4 }.into());
     let member = |inside: bool| {
@@ -102,7 +102,7 @@ fn whoever_comes_back_begins_with_the_summary() {
         let send = |_| world::say("r", "x");
         (0..n).map(send).collect::<Vec<_>>()
     };
-    all_done(
+    apply_ok(
         &mut world,
         &[
             raise,
@@ -111,26 +111,26 @@ fn whoever_comes_back_begins_with_the_summary() {
         ],
     );
     let begun = world.query(Caller::Root, GetPosition).revision;
-    all_done(&mut world, &[member(false)]);
+    apply_ok(&mut world, &[member(false)]);
     // Send more than one page of messages while the user is not a member.
-    all_done(&mut world, &say(300));
-    all_done(&mut world, &[member(true)]);
-    all_done(&mut world, &say(1));
-    for way in [World::news as Way, World::news_of_rooms] {
-        let news = everything(&world, way, "a", begun);
-        let told = news.iter().map(|news| match &news.body {
+    apply_ok(&mut world, &say(300));
+    apply_ok(&mut world, &[member(true)]);
+    apply_ok(&mut world, &say(1));
+    for feed_query in [World::news as FeedQuery, World::news_of_rooms] {
+        let news = read_feed(&world, feed_query, "a", begun);
+        let received = news.iter().map(|news| match &news.body {
             NewsBody::Joined { .. } => "joined",
             NewsBody::Own(_) => "left",
             NewsBody::Room { .. } => "message",
             NewsBody::Receipt { .. } | NewsBody::Unread { .. } => "read",
             NewsBody::Profile(_) | NewsBody::AllProfiles => "user",
         });
-        assert_eq!(told.collect::<Vec<_>>(), ["left", "joined", "message"]);
+        assert_eq!(received.collect::<Vec<_>>(), ["left", "joined", "message"]);
     }
 }
 
 #[test]
-fn whom_a_deletion_cannot_tell_by_himself_hears_of_it_too() {
+fn members_beyond_the_limit_also_learn_of_a_room_deletion() {
     let mut world = World::default();
     let names: Vec<String> = (0..=MEMBERSHIPS_ENDED_MAX).map(|n| format!("u{n:05}")).collect();
     let mut commands = vec![root(RaiseVersion { to: 4 }.into())];
@@ -143,23 +143,23 @@ fn whom_a_deletion_cannot_tell_by_himself_hears_of_it_too() {
             role: None,
         }))
     }));
-    all_done(&mut world, &commands);
+    apply_ok(&mut world, &commands);
     let begun = Position::after(
         Epoch::FIRST,
         SpaceId::MAIN,
         world.query(Caller::Root, GetPosition).revision,
     );
-    all_done(
+    apply_ok(
         &mut world,
         &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
     );
     for user in [&names[0], names.last().unwrap()] {
-        for way in [World::news as Way, World::news_of_rooms] {
-            let page = way(&world, Caller::User(user.clone()), begun).answer.unwrap();
+        for feed_query in [World::news as FeedQuery, World::news_of_rooms] {
+            let page = feed_query(&world, Caller::User(user.clone()), begun).answer.unwrap();
             let left = NewsBody::Own(Own::Left { room: "big".to_owned() });
-            let told = page.news.into_iter().map(|news| news.body);
+            let received = page.news.into_iter().map(|news| news.body);
             assert_eq!(
-                told.filter(|body| *body != NewsBody::AllProfiles).collect::<Vec<_>>(),
+                received.filter(|body| *body != NewsBody::AllProfiles).collect::<Vec<_>>(),
                 [left]
             );
         }
@@ -185,18 +185,18 @@ fn rooms_of(world: &World, user: &str) -> Vec<String> {
 
 /// One command ends a bounded number of memberships, so a user in more rooms has to leave some first.
 #[test]
-fn a_user_in_very_many_rooms_leaves_some_before_he_is_deleted() {
+fn a_user_in_too_many_rooms_must_leave_some_before_deletion() {
     let mut world = World::default();
     let mut commands = vec![create_user("a")];
     commands.extend((0..=MEMBERSHIPS_ENDED_MAX).map(|n| create_room(format!("r{n}"), vec!["a".to_owned()])));
-    all_done(&mut world, &commands);
+    apply_ok(&mut world, &commands);
     let delete = root(Command::DeleteUser(DeleteUser { user: "a".to_owned() }));
     let before = world.memory.clone();
     let refused = world.apply(EntryMeta::default(), &delete);
     assert_eq!(refused.response.unwrap_err().code, Code::Conflict);
     assert!(world.memory == before);
 
-    all_done(
+    apply_ok(
         &mut world,
         &[root(Command::RemoveMember(RemoveMember {
             room: "r7".to_owned(),
@@ -224,12 +224,12 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
         }))
     }));
     commands.push(create_room("small".to_owned(), vec![names.last().unwrap().clone()]));
-    all_done(&mut world, &commands);
+    apply_ok(&mut world, &commands);
     let last = names.last().unwrap();
     assert_eq!(rooms_of(&world, last), ["big", "small"]);
     let rows = world.memory.len();
 
-    all_done(
+    apply_ok(
         &mut world,
         &[root(Command::DeleteRoom(DeleteRoom { room: "big".to_owned() }))],
     );
@@ -238,7 +238,7 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
     assert_eq!(world.memory.len(), rows - (3 + members + (1 + members) + (members - 1)));
     assert_eq!(rooms_of(&world, last), ["small"]);
     // A page that skips the leftover row continues after it.
-    all_done(&mut world, &[create_room("tiny".to_owned(), vec![last.clone()])]);
+    apply_ok(&mut world, &[create_room("tiny".to_owned(), vec![last.clone()])]);
     let one = ListRooms {
         all: false,
         after: None,
@@ -249,16 +249,16 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
         (rooms.items[0].room.as_str(), rooms.next.as_deref()),
         ("small", Some("small"))
     );
-    all_done(
+    apply_ok(
         &mut world,
         &[root(Command::DeleteRoom(DeleteRoom {
             room: "tiny".to_owned(),
         }))],
     );
-    all_done(&mut world, &[create_room("big".to_owned(), vec![names[0].clone()])]);
+    apply_ok(&mut world, &[create_room("big".to_owned(), vec![names[0].clone()])]);
     assert_eq!(rooms_of(&world, last), ["small"]);
     assert_eq!(rooms_of(&world, &names[0]), ["big"]);
-    all_done(
+    apply_ok(
         &mut world,
         &[root(Command::DeleteUser(DeleteUser { user: last.clone() }))],
     );
@@ -270,7 +270,7 @@ fn a_very_large_room_is_deleted_for_all_of_its_members() {
 #[test]
 fn attributes_stay_bounded_however_often_they_are_patched() {
     let mut world = World::default();
-    all_done(&mut world, &[create_room("r".to_owned(), Vec::new())]);
+    apply_ok(&mut world, &[create_room("r".to_owned(), Vec::new())]);
     let patch = |key: &str, bytes: usize| {
         let attributes = Patch::Set(format!(r#"{{"{key}":"{}"}}"#, "x".repeat(bytes)));
         root(Command::UpdateRoom(UpdateRoom {
@@ -280,7 +280,7 @@ fn attributes_stay_bounded_however_often_they_are_patched() {
             ..UpdateRoom::default()
         }))
     };
-    all_done(&mut world, &[patch("a", ATTRIBUTES_BYTES_MAX / 2)]);
+    apply_ok(&mut world, &[patch("a", ATTRIBUTES_BYTES_MAX / 2)]);
     let before = world.memory.clone();
     for (bytes, code) in [
         (ATTRIBUTES_BYTES_MAX / 2, Code::Invalid),
@@ -290,13 +290,13 @@ fn attributes_stay_bounded_however_often_they_are_patched() {
         assert_eq!(refused.response.unwrap_err().code, code);
         assert!(world.memory == before);
     }
-    all_done(&mut world, &[patch("a", 1), patch("b", ATTRIBUTES_BYTES_MAX / 2)]);
+    apply_ok(&mut world, &[patch("a", 1), patch("b", ATTRIBUTES_BYTES_MAX / 2)]);
 }
 
 /// A message keeps a limited number of earlier texts, and further edits are refused. An edit that repeats the current
 /// text does not count, and redaction still works.
 #[test]
-fn a_message_is_edited_so_many_times_and_no_more() {
+fn the_number_of_edits_of_a_message_is_limited() {
     let mut world = World::default();
     let room = || "r".to_owned();
     let message = NewMessage {
@@ -321,7 +321,7 @@ fn a_message_is_edited_so_many_times_and_no_more() {
         })),
     ];
     commands.extend((1..=MESSAGE_REVISIONS_MAX).map(edit));
-    all_done(&mut world, &commands);
+    apply_ok(&mut world, &commands);
 
     let before = world.memory.clone();
     let refused = world.apply(EntryMeta::default(), &edit(MESSAGE_REVISIONS_MAX + 1));
@@ -333,14 +333,14 @@ fn a_message_is_edited_so_many_times_and_no_more() {
         room: room(),
         seq: Seq(1),
     }));
-    all_done(&mut world, &[redact]);
+    apply_ok(&mut world, &[redact]);
 }
 
 /// The 101st reaction or pin is refused. Repeating an existing one is still allowed.
 #[test]
 fn a_message_takes_a_hundred_reactions_and_a_room_a_hundred_pins() {
     let mut world = World::default();
-    all_done(
+    apply_ok(
         &mut world,
         &[
             root(RaiseVersion { to: VERSION_MAX }.into()),
@@ -353,7 +353,7 @@ fn a_message_takes_a_hundred_reactions_and_a_room_a_hundred_pins() {
     };
     let messages = vec![message; 101];
     let (room, batch) = ("r".to_owned(), true);
-    all_done(&mut world, &[root(SendMessages { room, messages, batch }.into())]);
+    apply_ok(&mut world, &[root(SendMessages { room, messages, batch }.into())]);
     let mut refused = |command: Command| {
         let response = world.apply(EntryMeta::default(), &root(command)).response;
         response.err().map(|refusal| refusal.code)
@@ -380,9 +380,9 @@ fn a_message_takes_a_hundred_reactions_and_a_room_a_hundred_pins() {
 /// Programs store their display data in message attributes. Builds from before cluster version 4 refuse long attributes
 /// when applying them, so every node must do the same until the cluster reaches version 4.
 #[test]
-fn attributes_of_a_message_are_as_long_as_a_text_once_every_node_takes_them() {
+fn long_message_attributes_need_cluster_version_4() {
     let mut world = World::default();
-    all_done(&mut world, &[create_room("r".to_owned(), Vec::new())]);
+    apply_ok(&mut world, &[create_room("r".to_owned(), Vec::new())]);
     let send = |world: &mut World, bytes: usize| {
         let message = NewMessage {
             text: "hi".to_owned(),
@@ -399,7 +399,7 @@ fn attributes_of_a_message_are_as_long_as_a_text_once_every_node_takes_them() {
     };
     assert_eq!(send(&mut world, ATTRIBUTES_BYTES_MAX), Ok(()));
     assert_eq!(send(&mut world, ATTRIBUTES_BYTES_MAX + 1), Err(Code::TooLarge));
-    all_done(&mut world, &[root(RaiseVersion { to: 4 }.into())]);
+    apply_ok(&mut world, &[root(RaiseVersion { to: 4 }.into())]);
     assert_eq!(send(&mut world, MESSAGE_ATTRIBUTES_BYTES_MAX), Ok(()));
     assert_eq!(send(&mut world, MESSAGE_ATTRIBUTES_BYTES_MAX + 1), Err(Code::TooLarge));
 }

@@ -245,7 +245,7 @@ fn a_heartbeat_stores_the_clock_and_wakes_nobody() {
 }
 
 #[test]
-fn a_value_has_64_kib() {
+fn a_value_is_limited_to_64_kib() {
     let put = |bytes: usize| {
         let line = format!(r#"put-record a b "\"{}\"""#, "x".repeat(bytes - 2));
         run(&mut world(), 0, &line).response

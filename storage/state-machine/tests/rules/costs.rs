@@ -302,26 +302,26 @@ fn cost(world: &World, line: &str) -> (usize, Response) {
 }
 
 const VERSION_5: (&str, usize) = ("raise-version 5", 1);
-const CALL_IN_1: &str = "@ida send r look thread=1 mentions=max";
-const CALL_IN_2: &str = "@ida send r look thread=2 mentions=max";
-const ANSWER_IN_1: &str = "@max send r yes thread=1";
+const MENTION_IN_1: &str = "@ida send r look thread=1 mentions=max";
+const MENTION_IN_2: &str = "@ida send r look thread=2 mentions=max";
+const REPLY_IN_1: &str = "@max send r yes thread=1";
 
 #[test]
-fn an_answer_costs_the_same_however_many_mentions_wait_in_other_threads() {
+fn a_reply_costs_the_same_however_many_mentions_wait_in_other_threads() {
     let rows_read = |calls| {
-        let world = threads(&[(CALL_IN_2, calls), (ANSWER_IN_1, 1), (CALL_IN_2, calls), (CALL_IN_1, 1)]);
-        cost(&world, ANSWER_IN_1).0
+        let world = threads(&[(MENTION_IN_2, calls), (REPLY_IN_1, 1), (MENTION_IN_2, calls), (MENTION_IN_1, 1)]);
+        cost(&world, REPLY_IN_1).0
     };
     assert_eq!(rows_read(40), rows_read(400));
 }
 
 #[test]
-fn a_thread_costs_the_same_however_many_other_mentions_lie_between_its_answers() {
+fn a_thread_costs_the_same_however_many_other_mentions_lie_between_its_replies() {
     let rows_read = |answers| {
-        let between = [("@ida send r more thread=1", 1), (CALL_IN_2, 1)].repeat(answers);
-        let world = threads(&[&[(ANSWER_IN_1, 1), VERSION_5, (CALL_IN_1, 1)][..], &between].concat());
+        let between = [("@ida send r more thread=1", 1), (MENTION_IN_2, 1)].repeat(answers);
+        let world = threads(&[&[(REPLY_IN_1, 1), VERSION_5, (MENTION_IN_1, 1)][..], &between].concat());
         let read = format!("@max read-thread r 1 {}", 2 * answers + 3);
-        [ANSWER_IN_1, &read].map(|line| cost(&world, line).0)
+        [REPLY_IN_1, &read].map(|line| cost(&world, line).0)
     };
     assert_eq!(rows_read(40), rows_read(400));
 }
@@ -394,9 +394,9 @@ fn a_page_of_large_records_reads_few_beyond_its_end() {
 
 /// Released builds have this limit, and it must stay because all nodes must store the same rows.
 #[test]
-fn an_answer_clears_mentions_only_among_the_newest_thousand() {
+fn a_reply_clears_mentions_only_among_the_newest_thousand() {
     for (own, newer_elsewhere, left) in [(1, 999, 0), (1, 1000, 1), (70, 950, 20), (1003, 0, 3)] {
-        let world = threads(&[(CALL_IN_1, own), (CALL_IN_2, newer_elsewhere), (ANSWER_IN_1, 1)]);
+        let world = threads(&[(MENTION_IN_1, own), (MENTION_IN_2, newer_elsewhere), (REPLY_IN_1, 1)]);
         let mentions = crate::bus::count(&world, |key| matches!(key, Key::Mention(_)));
         assert_eq!(mentions, left + newer_elsewhere, "{own} {newer_elsewhere}");
     }

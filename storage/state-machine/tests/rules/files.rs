@@ -96,7 +96,7 @@ fn furnished(rooms: u32, files: u128) -> World {
 }
 
 #[test]
-fn the_files_of_a_deleted_room_go_in_steps_also_in_a_new_life() {
+fn the_files_of_a_deleted_room_are_swept_in_steps_even_in_a_new_epoch() {
     let mut world = furnished(1, 600);
     run(&mut world, 0, &root(DeleteRoom { room: "0".to_owned() }.into())).unwrap();
     for at_ms in [0, UNNAMED_KEPT_MS] {

@@ -73,7 +73,7 @@ fn commands_do_what_they_did() {
 
 /// A command that is repeated with its idempotency key is answered from the row that the old build stored.
 #[test]
-fn keys_are_known_again() {
+fn old_idempotency_keys_are_replayed() {
     let mut told = String::new();
     for (_, payload) in entries() {
         let packed = PackedEntry::decode(&payload).unwrap();
@@ -96,7 +96,7 @@ fn keys_are_known_again() {
 
 /// Decodes the outcomes that a leader of the old build would send to a follower of this build.
 #[test]
-fn outcomes_say_what_they_said() {
+fn outcomes_decode_as_recorded() {
     let mut told = String::new();
     for line in text("outcomes.txt").lines().filter(|line| !line.starts_with(' ')) {
         let outcome = Outcome::decode(&unhex(line)).unwrap();

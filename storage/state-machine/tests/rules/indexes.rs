@@ -121,7 +121,7 @@ fn mentions_in_threads_count_the_same_whenever_the_version_is_raised() {
 }
 
 #[test]
-fn a_mention_in_a_thread_goes_with_its_member_message_or_room() {
+fn a_mention_in_a_thread_is_deleted_with_its_member_message_or_room() {
     for lines in [
         &["@max remove-member r max"][..],
         &["@ida send r x", "@ida update-room r keep=1", "trim-room 1"],

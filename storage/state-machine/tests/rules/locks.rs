@@ -63,7 +63,7 @@ fn rows(world: &World) -> Rows {
     rows
 }
 
-fn ask(lock: String, wait_ms: u64) -> Envelope {
+fn acquire(lock: String, wait_ms: u64) -> Envelope {
     root(Command::AcquireLock(AcquireLock {
         lock,
         owner: "o".to_owned(),
@@ -83,11 +83,11 @@ fn a_sweep_is_bounded_and_goes_on() {
     world.apply(at(0), &root(Command::RaiseVersion(RaiseVersion { to: VERSION_MAX })));
     let many = TICK_SWEPT_MAX + 10;
     for n in 0..many {
-        world.apply(at(0), &ask(format!("l{n}"), 0)).response.unwrap();
+        world.apply(at(0), &acquire(format!("l{n}"), 0)).response.unwrap();
     }
-    world.apply(at(0), &ask("kept".to_owned(), 0)).response.unwrap();
+    world.apply(at(0), &acquire("kept".to_owned(), 0)).response.unwrap();
     for _ in 0..many {
-        world.apply(at(500), &ask("kept".to_owned(), 1500)).response.unwrap();
+        world.apply(at(500), &acquire("kept".to_owned(), 1500)).response.unwrap();
     }
     let held = |world: &World| locks(world).iter().filter(|lock| lock.holder.is_some()).count();
     let swept = |more| Ok(Response::Swept(Swept { more }));
@@ -114,9 +114,9 @@ fn a_queue_is_bounded() {
     let at = EntryMeta::default();
     world.apply(at, &root(Command::RaiseVersion(RaiseVersion { to: VERSION_MAX })));
     for _ in 0..=LOCK_WAITERS_MAX {
-        world.apply(at, &ask("l".to_owned(), 1000)).response.unwrap();
+        world.apply(at, &acquire("l".to_owned(), 1000)).response.unwrap();
     }
-    let refused = world.apply(at, &ask("l".to_owned(), 1000)).response.unwrap_err();
+    let refused = world.apply(at, &acquire("l".to_owned(), 1000)).response.unwrap_err();
     assert_eq!(refused.code, Code::RateLimited);
     let lock = locks(&world).remove(0);
     assert_eq!(
@@ -127,7 +127,7 @@ fn a_queue_is_bounded() {
 
 proptest! {
     #[test]
-    fn queues_and_counters_are_what_is_there(entries in history()) {
+    fn queues_and_counters_match_a_scan(entries in history()) {
         let mut world = World::default();
         for (meta, commands) in &entries {
             world.entry(*meta, commands);

@@ -104,7 +104,7 @@ pub(crate) fn begin_anew(world: &World, begins_us: u64) -> World {
 }
 
 #[test]
-fn what_was_said_stays_and_numbers_go_on_from_the_time() {
+fn messages_are_kept_and_numbers_continue_from_the_start_time() {
     let old = furnished();
     let before = old.query(Caller::Root, GetPosition);
     let mut world = begin_anew(&old, BEGINS_US);
@@ -198,7 +198,7 @@ fn the_same_time_gives_the_same_bytes_and_a_later_one_other_numbers() {
 
 /// A machine whose clock battery is empty reports a time in 1970.
 #[test]
-fn nothing_goes_back_with_a_wrong_clock() {
+fn numbers_still_increase_with_a_wrong_clock() {
     let first = begin_anew(&furnished(), BEGINS_US);
     let again = begin_anew(&first, 17);
     let now = again.query(Caller::Root, GetPosition);
@@ -209,7 +209,7 @@ fn nothing_goes_back_with_a_wrong_clock() {
 }
 
 #[test]
-fn an_empty_store_begins_too() {
+fn an_empty_store_can_begin_a_new_epoch() {
     let mut world = begin_anew(&World::default(), BEGINS_US);
     let user = root(Command::CreateUser(CreateUser {
         user: "ann".to_owned(),

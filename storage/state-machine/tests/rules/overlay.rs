@@ -42,7 +42,7 @@ fn step() -> impl Strategy<Value = Step> {
 }
 
 /// The changes and cache that an overlay produced, and the expected state.
-struct Left {
+struct Finished {
     changes: Vec<Change>,
     cache: RowCache,
     model: Memory,
@@ -50,7 +50,7 @@ struct Left {
 
 /// Runs the steps on both `model` and an overlay over `base`, and compares all reads. `base` must equal `model` at
 /// first.
-fn same<V: View>(base: V, cache: RowCache, mut model: Memory, steps: Vec<Step>) -> Result<Left, TestCaseError> {
+fn compare<V: View>(base: V, cache: RowCache, mut model: Memory, steps: Vec<Step>) -> Result<Finished, TestCaseError> {
     let mut overlay = Overlay::with_cache(base, cache);
     let mut savepoints = Vec::new();
     for step in steps {
@@ -107,7 +107,7 @@ fn same<V: View>(base: V, cache: RowCache, mut model: Memory, steps: Vec<Step>) 
         }
     }
     let (changes, cache) = overlay.into_changes_and_cache();
-    Ok(Left { changes, cache, model })
+    Ok(Finished { changes, cache, model })
 }
 
 /// Collects the pairs that `visit` yields for a range.
@@ -143,7 +143,7 @@ proptest! {
         let mut base = memory(pairs);
         let mut remembered = RowCache::default();
         for steps in entries {
-            let Left { changes, cache, model } = same(base.snapshot(), remembered, base.clone(), steps)?;
+            let Finished { changes, cache, model } = compare(base.snapshot(), remembered, base.clone(), steps)?;
             // Each key has at most one change. Range deletions must come before the writes into their range.
             let written: Vec<&Vec<u8>> = changes
                 .iter()
@@ -160,10 +160,9 @@ proptest! {
         }
     }
 
-    /// The row cache must stay correct for values that are too large to cache, and when there are more rows than it
-    /// holds.
+    /// The row cache must stay correct, even when a cached row gets a value that is too large to cache.
     #[test]
-    fn what_is_remembered_is_what_is_there(
+    fn the_row_cache_matches_the_state(
         writes in proptest::collection::vec((0..6000u16, prop_oneof![Just(0), Just(10), Just(2000)]), 0..40),
     ) {
         let mut base = Memory::new();
@@ -185,7 +184,7 @@ proptest! {
     }
 
     #[test]
-    fn an_overlay_lies_on_an_overlay(
+    fn overlays_can_be_stacked(
         pairs in proptest::collection::vec((key(), proptest::collection::vec(any::<u8>(), 0..2)), 0..20),
         below in proptest::collection::vec(step(), 0..20),
         above in proptest::collection::vec(step(), 0..20),
@@ -208,6 +207,6 @@ proptest! {
         }
         // Use a trait object as the base, because the state may be in RocksDB or in memory.
         let view: &dyn View = &overlay;
-        same(view, RowCache::default(), model, above)?;
+        compare(view, RowCache::default(), model, above)?;
     }
 }

@@ -44,7 +44,7 @@ struct Followed {
     /// The room's last seq when the client began to follow it.
     begun: Seq,
     /// The message texts that the client has received since then.
-    told: BTreeMap<Seq, Option<String>>,
+    received: BTreeMap<Seq, Option<String>>,
     /// The unread counts that the client derives from events. `count` is the count of the last message that it knows.
     unread: Unread,
     count: u64,
@@ -54,14 +54,14 @@ impl Followed {
     fn of(summary: &Summary) -> Self {
         Self {
             begun: summary.room.last_seq,
-            told: BTreeMap::new(),
+            received: BTreeMap::new(),
             unread: summary.unread,
             count: summary.last_message.as_ref().map_or(0, |message| message.count.0),
         }
     }
 
     /// Updates the unread counts for a new message, following the rules in docs/API.md.
-    fn count(&mut self, message: &Message, user: UserId, is_called: bool) {
+    fn count(&mut self, message: &Message, user: UserId, is_mentioned: bool) {
         let counts = message.count.0 > self.count;
         self.count = self.count.max(message.count.0);
         let unread = &mut self.unread;
@@ -74,7 +74,7 @@ impl Followed {
             true => {}
             false => {
                 unread.unread += u64::from(counts);
-                unread.mentions += u64::from(is_called && (counts || message.thread.0.is_some()));
+                unread.mentions += u64::from(is_mentioned && (counts || message.thread.0.is_some()));
             }
         }
     }
@@ -106,11 +106,11 @@ impl Follower {
     fn unread(&self, renamed: bool) -> BTreeMap<String, Unread> {
         let rooms = self.rooms.iter();
         rooms
-            .map(|(room, followed)| (room.clone(), but_mentions(followed.unread, renamed)))
+            .map(|(room, followed)| (room.clone(), without_mentions_if(followed.unread, renamed)))
             .collect()
     }
 
-    fn go_on(&mut self, world: &World, caller: Caller) {
+    fn catch_up(&mut self, world: &World, caller: Caller) {
         let page = world.news(caller.clone(), self.position).answer.unwrap();
         assert!(!page.more);
         // Resuming after any event must return exactly the remaining events.
@@ -119,12 +119,12 @@ impl Follower {
             assert_eq!((&rest.news[..], rest.next), (&page.news[n + 1..], page.next));
         }
         for news in page.news {
-            self.hear(news.body);
+            self.receive(news.body);
         }
         self.position = page.next;
     }
 
-    fn hear(&mut self, body: NewsBody) {
+    fn receive(&mut self, body: NewsBody) {
         match body {
             NewsBody::Joined { summary, .. } => {
                 self.rooms.insert(summary.room.room.clone(), Followed::of(&summary));
@@ -142,18 +142,18 @@ impl Follower {
                 if let RoomChangeBody::Message(message) = &change
                     && let Some(followed) = self.rooms.get_mut(&room)
                 {
-                    let is_called = match Mentions::of_text(message.mentions.0.as_deref()) {
+                    let is_mentioned = match Mentions::of_text(message.mentions.0.as_deref()) {
                         Mentions::Nobody => false,
                         Mentions::Room => true,
                         Mentions::Users(users) => users.contains(&self.name),
                     };
-                    followed.count(message, self.user, is_called);
+                    followed.count(message, self.user, is_mentioned);
                 }
                 // A room's events may arrive before the event that says that the user has joined it.
                 if let Some(followed) = self.rooms.get_mut(&room)
                     && message.seq > followed.begun
                 {
-                    followed.told.insert(message.seq, message.text.clone());
+                    followed.received.insert(message.seq, message.text.clone());
                 }
             }
             NewsBody::Unread { room, unread } => {
@@ -168,7 +168,7 @@ impl Follower {
 
 /// Zeroes the mention count if a user was renamed. Messages keep the old names, so the model cannot count mentions
 /// then.
-fn but_mentions(unread: Unread, renamed: bool) -> Unread {
+fn without_mentions_if(unread: Unread, renamed: bool) -> Unread {
     match renamed {
         true => Unread { mentions: 0, ..unread },
         false => unread,
@@ -181,13 +181,13 @@ fn unread_of(world: &World, caller: &Caller, renamed: bool) -> BTreeMap<String, 
     let summaries = world.query(caller.clone(), GetSummaries { rooms }).answer.unwrap();
     let unread = summaries
         .into_iter()
-        .map(|summary| (summary.room.room, but_mentions(summary.unread, renamed)));
+        .map(|summary| (summary.room.room, without_mentions_if(summary.unread, renamed)));
     unread.collect()
 }
 
 /// Groups feed events by room, keeping their order. Private events are listed under the empty name.
 pub(crate) fn by_room(news: &[News]) -> BTreeMap<String, Vec<String>> {
-    let mut told: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    let mut received: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for news in news {
         let room = match &news.body {
             NewsBody::Room { room, .. } => room.as_str(),
@@ -198,11 +198,11 @@ pub(crate) fn by_room(news: &[News]) -> BTreeMap<String, Vec<String>> {
             }
             NewsBody::Own(_) => "",
         };
-        told.entry(room.to_owned())
+        received.entry(room.to_owned())
             .or_default()
             .push(format!("{:?}", news.body));
     }
-    told
+    received
 }
 
 fn journal_of(world: &World) -> Vec<journal::Change> {
@@ -353,7 +353,7 @@ proptest! {
     }
 
     #[test]
-    fn a_snapshot_and_the_rest_are_all(entries in prop_oneof![history(), talk()], cut in any::<prop::sample::Index>()) {
+    fn a_snapshot_plus_the_remaining_entries_equals_a_full_replay(entries in prop_oneof![history(), talk()], cut in any::<prop::sample::Index>()) {
         let cut = cut.index(entries.len() + 1);
         let mut all = World::default();
         let outcomes = run(&mut all, &entries);
@@ -406,8 +406,8 @@ proptest! {
                 prop_assert!(outcome.events.is_empty());
                 // The cluster version and the next expiry time are internal. They may change without a revision,
                 // because clients cannot see them.
-                let unseen = matches!(command.command, Command::RaiseVersion(RaiseVersion { .. }) | Command::Tick(Tick));
-                prop_assert!(before == world.memory || command.idempotency.is_some() || unseen);
+                let invisible = matches!(command.command, Command::RaiseVersion(RaiseVersion { .. }) | Command::Tick(Tick));
+                prop_assert!(before == world.memory || command.idempotency.is_some() || invisible);
             } else {
                 prop_assert_eq!(outcome.revision, Revision(revision.0 + 1));
                 prop_assert!(outcome.response.is_ok() && !outcome.replayed);
@@ -471,11 +471,11 @@ proptest! {
         // Each room has a reader that polls after every entry, and starts over if the room has been recreated.
         let mut readers: Vec<Option<(u64, Vec<RoomChange>, Position)>> = vec![None; ROOMS.len()];
         // The room id and revision of each edit and redaction, in the order of their events.
-        let mut motions: Vec<(u64, Revision)> = Vec::new();
+        let mut edits: Vec<(u64, Revision)> = Vec::new();
         for (meta, commands) in &entries {
-            let told = world.entry(*meta, commands).into_iter().flat_map(|outcome| outcome.events);
+            let received = world.entry(*meta, commands).into_iter().flat_map(|outcome| outcome.events);
             let moved = |event: &Event| matches!(event.body, EventBody::Edited { .. } | EventBody::Redacted { .. });
-            motions.extend(told.filter(moved).map(|event| (event.room.0, event.rev)));
+            edits.extend(received.filter(moved).map(|event| (event.room.0, event.rev)));
             for (name, reader) in ROOMS.iter().zip(&mut readers) {
                 let Some(room) = room(&world, name) else {
                     *reader = None;
@@ -493,7 +493,7 @@ proptest! {
                         // appear too.
                         let items = items.into_iter().filter(is_message).collect();
                         *reader = Some((room.id.0, items, next));
-                        motions.retain(|(moved, _)| *moved != room.id.0);
+                        edits.retain(|(moved, _)| *moved != room.id.0);
                     }
                 }
             }
@@ -517,9 +517,9 @@ proptest! {
             let stored = messages(&world, name);
             prop_assert_eq!(streamed, stored.iter().collect::<Vec<_>>());
             // Each edit and redaction arrived once.
-            let came: Vec<Revision> = seen.iter().filter(|item| is_motion(item)).map(|item| item.position.revision).collect();
-            let told: Vec<Revision> = motions.iter().filter(|(room, _)| *room == id).map(|(_, rev)| *rev).collect();
-            prop_assert_eq!(came, told);
+            let came: Vec<Revision> = seen.iter().filter(|item| is_edit_or_redaction(item)).map(|item| item.position.revision).collect();
+            let received: Vec<Revision> = edits.iter().filter(|(room, _)| *room == id).map(|(_, rev)| *rev).collect();
+            prop_assert_eq!(came, received);
             prop_assert!(seen.is_sorted_by(|a, b| key(a.position) < key(b.position)));
             // Resuming after any item must return exactly the remaining items.
             let (all, end) = changes(&world, name, RoomCursor::AfterSeq(Seq(0)), 500);
@@ -534,7 +534,7 @@ proptest! {
 
     /// A client that loads an overview and then follows the feed ends up with the same data that queries return.
     #[test]
-    fn a_feed_over_an_overview_is_what_there_is(entries in prop_oneof![history(), talk()], patience in 1..5usize) {
+    fn an_overview_plus_the_feed_matches_the_state(entries in prop_oneof![history(), talk()], poll_every in 1..5usize) {
         let mut world = World::default();
         let mut readers: BTreeMap<&str, Follower> = BTreeMap::new();
         let last = entries.len() - 1;
@@ -544,7 +544,7 @@ proptest! {
         let renamed = entries.iter().flat_map(|(_, commands)| commands).any(renames);
         for (n, (meta, commands)) in entries.iter().enumerate() {
             world.entry(*meta, commands);
-            if n % patience != 0 && n != last {
+            if n % poll_every != 0 && n != last {
                 continue;
             }
             for name in ["a", "b", "c"] {
@@ -554,7 +554,7 @@ proptest! {
                     continue;
                 };
                 match readers.get_mut(name).filter(|reader| reader.user == known.user) {
-                    Some(reader) => reader.go_on(&world, caller),
+                    Some(reader) => reader.catch_up(&world, caller),
                     None => {
                         readers.insert(name, Follower::begin(&world, caller));
                     }
@@ -573,20 +573,20 @@ proptest! {
             let unread = unread_of(&world, &caller, renamed);
             for news in [late.news, later.news] {
                 let mut again = Follower { rooms: reader.first.clone(), ..reader.clone() };
-                news.into_iter().for_each(|news| again.hear(news.body));
+                news.into_iter().for_each(|news| again.receive(news.body));
                 prop_assert_eq!(again.unread(renamed), unread.clone(), "{} catches up", name);
             }
             prop_assert_eq!(reader.unread(renamed), unread, "{}", name);
-            for (room, Followed { begun, told, .. }) in reader.rooms {
+            for (room, Followed { begun, received, .. }) in reader.rooms {
                 let stored = messages(&world, &room).into_iter().filter(|message| message.seq > begun);
                 let stored: Vec<_> = stored.map(|message| (message.seq, message.text)).collect();
-                prop_assert_eq!(told.into_iter().collect::<Vec<_>>(), stored, "{} in {}", name, room);
+                prop_assert_eq!(received.into_iter().collect::<Vec<_>>(), stored, "{} in {}", name, room);
             }
         }
     }
 
     #[test]
-    fn earlier_texts_and_the_present_one_are_all_that_was_said(entries in talk(), limit in 1..4u32) {
+    fn earlier_texts_and_the_current_one_match_all_edits(entries in talk(), limit in 1..4u32) {
         let mut world = World::default();
         // Each message's texts with their revisions, by room and seq. `None` if the message is redacted.
         let mut said: BTreeMap<(RoomId, Seq), Option<Texts>> = BTreeMap::new();
@@ -636,7 +636,7 @@ proptest! {
     }
 
     #[test]
-    fn what_goes_into_the_log_comes_out(entries in history(), lone in envelope()) {
+    fn entries_survive_encoding_and_decoding(entries in history(), lone in envelope()) {
         for (meta, commands) in entries {
             let encoded: Vec<Vec<u8>> = commands.iter().map(Envelope::encode).collect();
             let packed = PackedEntry { meta, commands: encoded.iter().map(Vec::as_slice).collect() };
@@ -654,7 +654,7 @@ proptest! {
     }
 
     #[test]
-    fn outcomes_travel_without_their_events(entries in history()) {
+    fn outcomes_are_encoded_without_their_events(entries in history()) {
         for outcome in run(&mut World::default(), &entries) {
             let travelled = Outcome::decode(&outcome.encode(VERSION_MAX)).unwrap();
             prop_assert_eq!(travelled, Outcome { events: Vec::new(), touched: Vec::new(), topics: Vec::new(), ..outcome });
@@ -697,7 +697,7 @@ fn is_message(change: &RoomChange) -> bool {
     matches!(change.body, RoomChangeBody::Message(_))
 }
 
-fn is_motion(change: &RoomChange) -> bool {
+fn is_edit_or_redaction(change: &RoomChange) -> bool {
     matches!(change.body, RoomChangeBody::Edited(_) | RoomChangeBody::Redacted(_))
 }
 

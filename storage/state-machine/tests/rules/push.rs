@@ -132,7 +132,7 @@ fn a_flood_notifies_of_its_mentions_and_its_last_message() {
 }
 
 #[test]
-fn a_restored_store_has_the_key_and_the_wishes_but_no_devices() {
+fn a_restored_store_has_the_key_and_the_settings_but_no_devices() {
     let world = begin_anew(&listening(1, "push-keep-key k\nsend tea a"), 1 << 50);
     let user = || Caller::User("u0".to_owned());
     assert!(!has_devices(&world.memory, SpaceId::MAIN).unwrap());

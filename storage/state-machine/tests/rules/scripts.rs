@@ -212,7 +212,7 @@ impl Runner {
         }
         if line.verb == "wait-of" {
             let (lock, since) = self.waits[&(word(&mut part), word(&mut part))];
-            done(text, &[part]);
+            assert_consumed(text, &[part]);
             let answered = self.world.query(caller, GetWait { lock, since });
             return show::answer(&answered, |wait| vec![show::wait(wait)]);
         }
@@ -220,7 +220,7 @@ impl Runner {
             .iter()
             .find_map(|query| query(&self.world, caller.clone(), &line.verb, &mut part));
         if let Some(lines) = answered {
-            done(text, &[part]);
+            assert_consumed(text, &[part]);
             return lines;
         }
         let with_events = part.take("events").is_some();
@@ -233,7 +233,7 @@ impl Runner {
             verb => self.parse(verb, &mut part, &mut line.parts),
         };
         line.parts.push(part);
-        done(text, &line.parts);
+        assert_consumed(text, &line.parts);
         let envelope = Envelope {
             space: SpaceId::MAIN,
             caller,
@@ -289,7 +289,7 @@ impl Runner {
             );
             // These commands may change internal state, such as the cluster version or the next expiry time. Clients
             // cannot see such changes, so they need no revision.
-            let unseen = matches!(
+            let invisible = matches!(
                 envelope.command,
                 Command::RaiseVersion(RaiseVersion { .. })
                     | Command::Tick(Tick)
@@ -308,7 +308,7 @@ impl Runner {
                     | Command::Requeue(_)
             );
             assert!(
-                same || envelope.idempotency.is_some() || unseen,
+                same || envelope.idempotency.is_some() || invisible,
                 "{envelope:?} changed something without a revision"
             );
         } else {
@@ -458,7 +458,7 @@ impl Runner {
     }
 }
 
-fn done(text: &str, parts: &[Part]) {
+fn assert_consumed(text: &str, parts: &[Part]) {
     assert!(
         parts.iter().all(|part| part.words.is_empty() && part.named.is_empty()),
         "too much in {text}: {parts:?}"

@@ -161,7 +161,7 @@ proptest! {
 /// Forgotten devices must not lock a user out, so a new session evicts the oldest session of the same user. A sign-in
 /// that is refused evicts nothing.
 #[test]
-fn at_the_bound_the_oldest_ends() {
+fn a_new_session_at_the_limit_evicts_the_oldest() {
     let mut world = World::default();
     let meta = EntryMeta::default();
     let raise = root(Command::RaiseVersion(RaiseVersion { to: VERSION_MAX }));

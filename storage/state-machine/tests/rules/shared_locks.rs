@@ -48,7 +48,7 @@ fn step() -> impl Strategy<Value = (u64, Step)> {
     (prop_oneof![6 => Just(0), 3 => Just(100u64), 1 => Just(300)], step)
 }
 
-fn look(world: &World) -> FullLock {
+fn get_lock(world: &World) -> FullLock {
     let lock = "l".to_owned();
     world.query(Caller::Root, GetFullLock { lock }).answer.unwrap()
 }
@@ -73,7 +73,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
     let mut tokens = vec![FencingToken::new(Revision(1))];
     for (n, (later_ms, step)) in (1usize..).zip(steps) {
         now_ms += later_ms;
-        let before = look(&world);
+        let before = get_lock(&world);
         let held = holders(&before);
         let chosen = |place: usize| held.get(place % held.len().max(1));
         let chosen_token = |place| chosen(place).map_or(0, |holder| token(holder.token));
@@ -99,7 +99,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
         if let Ok(Response::LockWaiting(LockWaiting { lock, since })) = outcome.response {
             waits.insert(n, GetWait { lock, since });
         }
-        let after = look(&world);
+        let after = get_lock(&world);
         let holds = holders(&after);
 
         assert!(after.lock.holder.is_none() || after.sharers.is_empty());
@@ -172,7 +172,7 @@ fn check(steps: &[(u64, Step)]) -> usize {
 }
 
 #[test]
-fn holders_fit_together_and_nobody_overtakes_or_waits_in_vain() {
+fn holders_are_compatible_and_waiters_are_served_in_order() {
     let runs = std::cell::Cell::new(0);
     seeded(96, prop::collection::vec(step(), 1..50), |steps| {
         runs.set(runs.get() + check(&steps));
@@ -186,7 +186,7 @@ fn sharers_are_bounded_and_the_next_one_waits() {
     let mut all = vec![envelope("share l a"); SHARERS_MAX as usize - 1];
     all.push(envelope("share l short ttl=100"));
     world.entry(EntryMeta::default(), &all);
-    let full = look(&world);
+    let full = get_lock(&world);
     assert_eq!(
         (full.sharer_count, full.sharers.len()),
         (SHARERS_MAX, SHARERS_SHOWN_MAX)
@@ -199,8 +199,8 @@ fn sharers_are_bounded_and_the_next_one_waits() {
     let granted = run(&mut world, 100, "share l b").response;
     assert!(matches!(granted, Ok(Response::LockHeld(_))), "{granted:?}");
     run(&mut world, 100, "share l c wait=1000").response.unwrap();
-    assert_eq!(look(&world).lock.waiters, 1);
+    assert_eq!(get_lock(&world).lock.waiters, 1);
     run(&mut world, 100, "release l r1").response.unwrap();
-    let full = look(&world);
+    let full = get_lock(&world);
     assert_eq!((full.sharer_count, full.lock.waiters), (SHARERS_MAX, 0));
 }

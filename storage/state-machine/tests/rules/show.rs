@@ -319,14 +319,14 @@ fn role(role: Role) -> &'static str {
 pub(crate) fn member(member: &Member) -> String {
     let Member {
         user,
-        role: his,
+        role: own_role,
         joined_at_ms,
         joined_seq,
         rev,
     } = member;
     format!(
         "{} {user} rev={rev} joined_at={joined_at_ms} joined_seq={joined_seq}",
-        role(*his)
+        role(*own_role)
     )
 }
 
@@ -359,9 +359,9 @@ pub(crate) fn message(message: &Message) -> String {
 fn event(event: &Event) -> String {
     let body = match &event.body {
         EventBody::Messages { first, last } => format!("messages {first}..{last}"),
-        EventBody::Member { user, role: Some(his) } => format!("{user} is {}", role(*his)),
+        EventBody::Member { user, role: Some(new_role) } => format!("{user} is {}", role(*new_role)),
         EventBody::Member { user, role: None } => format!("{user} is gone"),
-        EventBody::Renamed { user, from, role: his } => format!("{from} is {user} now, {}", role(*his)),
+        EventBody::Renamed { user, from, role: new_role } => format!("{from} is {user} now, {}", role(*new_role)),
         EventBody::Banned { user, banned } => format!("{user} is {}banned", if *banned { "" } else { "no longer " }),
         EventBody::Room => "room changed".to_owned(),
         EventBody::RoomDeleted => "room deleted".to_owned(),

@@ -136,7 +136,7 @@ fn check(start: &World, operations: &[&str]) -> bool {
 }
 
 #[test]
-fn it_is_all_operations_in_their_order_or_none() {
+fn a_transaction_applies_all_operations_in_order_or_none() {
     let mut start = world();
     for line in SETUP {
         run(&mut start, 0, line).response.unwrap();
@@ -151,7 +151,7 @@ fn it_is_all_operations_in_their_order_or_none() {
 }
 
 #[test]
-fn it_is_bounded() {
+fn the_size_of_a_transaction_is_limited() {
     for (part, max) in [("if user ada", CONDITIONS_MAX), ("put-record a b 1", OPERATIONS_MAX)] {
         let answer = |times| run(&mut world(), 0, &format!("txn{}", format!(" | {part}").repeat(times))).response;
         answer(max).unwrap();
