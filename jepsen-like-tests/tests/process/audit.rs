@@ -1,4 +1,5 @@
-//! Each node writes down what people do at all nodes: once, in one order, whatever happens to the node and to its file.
+//! Each node logs the audit actions of all nodes exactly once and in the same order, even if the node restarts or its
+//! file is rotated.
 
 use std::path::Path;
 
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::SOON;
 
-/// All lines of a node, also those of files that were moved away.
+/// Returns all audit lines of a node, including those of the rotated file.
 fn lines(folder: &Path, node: u64) -> Result<Vec<Value>> {
     let mut all = Vec::new();
     for file in [format!("{node}.jsonl.1"), format!("{node}.jsonl")] {
@@ -23,7 +24,7 @@ fn lines(folder: &Path, node: u64) -> Result<Vec<Value>> {
     Ok(all)
 }
 
-/// What people did, without the lines about the writing itself.
+/// Returns the audit actions of a node, without the `audit.start` lines.
 fn deeds(folder: &Path, node: u64) -> Result<Vec<Value>> {
     let mut lines = lines(folder, node)?;
     lines.retain(|line| line["event"] != "audit.start");
@@ -57,7 +58,7 @@ async fn every_node_writes_all_once() {
     .unwrap();
 
     create(&cluster, 1, 0..20).await;
-    // It has written some of it, and has not said so.
+    // Kill node 3 when it has written some lines but has not yet recorded its progress.
     eventually("node 3 writes", SOON, async || {
         ensure!(!deeds(folder, 3)?.is_empty(), "nothing");
         Ok(())
@@ -73,7 +74,7 @@ async fn every_node_writes_all_once() {
     cluster.restart(2).unwrap();
     cluster.wait_ready(&[2, 3]).await.unwrap();
     create(&cluster, 2, 40..50).await;
-    // Root is in no room.
+    // Root is not a member of the room, so its read is audited.
     cluster.expect(3, Call::get("/v1/rooms/7/messages"), 200).await.unwrap();
     let remove = Call::new(Method::DELETE, "/v1/rooms/7").as_user("nobody");
     cluster.expect(3, remove, 401).await.unwrap();

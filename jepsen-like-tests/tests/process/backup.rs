@@ -1,5 +1,5 @@
-//! A backup that is taken while people write begins another cluster, which has all that was acknowledged before it; and
-//! one node begins another when the others are gone.
+//! Backup, restore and recovery. A backup taken under load starts a new cluster with all writes that were acknowledged
+//! before it. One node's data starts a new cluster when the other nodes are lost.
 
 mod balancer;
 mod clocks;
@@ -35,7 +35,7 @@ pub(crate) fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-/// `count` messages of ada, each acknowledged.
+/// Sends `count` messages as ada and waits for each acknowledgement.
 async fn say(cluster: &Cluster, room: &str, count: u64) {
     for number in 1..=count {
         let node = 1 + number % 3;
@@ -64,7 +64,7 @@ async fn texts(cluster: &Cluster, node: u64, room: &str) -> Vec<(String, String,
         .collect()
 }
 
-/// A folder from which `nodes` nodes begin: one with this data, the others empty.
+/// Prepares the data folder of a new cluster: creates an empty directory for each node except `with_data`.
 pub(crate) fn beginnings(folder: PathBuf, with_data: u64, nodes: u64) -> PathBuf {
     for node in (1..=nodes).filter(|node| *node != with_data) {
         std::fs::create_dir_all(folder.join(format!("node-{node}"))).unwrap();
@@ -79,7 +79,7 @@ pub(crate) fn flip_a_bit(path: &Path) {
     std::fs::write(path, bytes).unwrap();
 }
 
-/// Node 2, which is to begin a cluster with node 1, where nobody listens.
+/// Starts node 2 of a new cluster whose node 1 is unreachable. Checks that it waits for node 1 and exits on SIGTERM.
 async fn waits_alone_until_it_is_ended(cluster: &Cluster, dir: &Path) {
     let nobody = "1=127.0.0.1:1=http://127.0.0.1:2,2=127.0.0.1:3=http://127.0.0.1:4";
     let args = [
@@ -101,7 +101,7 @@ async fn waits_alone_until_it_is_ended(cluster: &Cluster, dir: &Path) {
     .unwrap();
     node.signal(Signal::SIGTERM).unwrap();
     let ended = node.wait_end(SOON).await.unwrap();
-    // As any other node, and not by the signal itself, which does nothing to the first process of a container.
+    // The node must handle the signal, because the default action does not apply to process 1 of a container.
     assert_eq!(ended.code(), Some(0), "{ended}: {}", node.log_since(0));
 }
 
@@ -138,7 +138,7 @@ async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
     assert_eq!(listed["backups"].as_array().unwrap().len(), 1, "{listed}");
     let backup = place.join(listed["backups"][0]["backup"].as_str().unwrap());
 
-    // Each byte counts, and the key does.
+    // `verify` detects a flipped bit in any file, and a wrong key.
     let verify = [&["backup", "verify", text(&place)][..], &with_key].concat();
     quorate(&old, &verify, 0).await;
     let files = std::fs::read_dir(&backup).unwrap().map(|file| file.unwrap().path());
@@ -153,7 +153,7 @@ async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
     let found = quorate(&old, &["backup", "verify", text(&place), "--key-file", text(&other)], 2).await;
     assert!(found.stderr.contains("not the key"), "{found:?}");
 
-    // One room comes back into the running cluster.
+    // Restore one room into the running cluster.
     let room = Call::new(reqwest::Method::DELETE, "/v1/rooms/tea");
     old.expect(1, room, 204).await.unwrap();
     let restore = [&["backup", "restore", text(&place)][..], &with_key].concat();
@@ -161,7 +161,7 @@ async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
     assert_eq!(texts(&old, 3, "tea").await, said);
     quorate(&old, &[&restore[..], &["--room", "tea"]].concat(), 1).await;
 
-    // All of it begins a new cluster. It need not be the first node that has the data.
+    // Restore everything into a new cluster. Any node may hold the data, not only the first.
     let folder = beginnings(old.folder().join("new"), 2, 5);
     let dir = folder.join("node-2");
     quorate(&old, &[&restore[..], &["--data-dir", text(&dir)]].concat(), 0).await;
@@ -184,7 +184,7 @@ async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
     assert_eq!(new.expect(3, gone, 410).await.unwrap().code(), "position_expired");
     assert!(
         lock_token(&new, 3, "deploy").await > token,
-        "it is free, and tokens grow"
+        "the lock must be free, with a larger token than before"
     );
     say(&new, "tea", 3).await;
     assert_eq!(texts(&new, 1, "tea").await.len(), 103);
@@ -220,7 +220,7 @@ async fn one_directory_of_three_begins_a_new_cluster_and_the_others_stay_out() {
     assert_eq!(texts(&new, late, "tea").await, said);
     say(&new, "tea", 3).await;
 
-    // A node that comes back with what it had before has no part in it.
+    // A node that restarts with its directory from the old cluster is refused.
     new.kill(late).await.unwrap();
     new.wipe(late).unwrap();
     let (before, after) = (old.node(late).data().join("."), new.node(late).data().to_owned());
@@ -253,7 +253,7 @@ async fn one_directory_of_three_begins_a_new_cluster_and_the_others_stay_out() {
     assert_eq!(texts(&new, node, "tea").await.len(), 64);
 }
 
-/// Power was lost while the first piece was written.
+/// Simulates a power loss while the first piece of a backup was being written.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_backup_goes_on_and_is_whole() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
@@ -271,10 +271,10 @@ async fn an_interrupted_backup_goes_on_and_is_whole() {
     let create = ["backup", "create", text(&place), "--keep", "1", "--output", "json"];
     let made = quorate(&cluster, &[&create[..], &["--scheduled", "1h"]].concat(), 0).await;
     let made: Value = serde_json::from_str(&made.stdout).unwrap();
-    assert_eq!(made["backup"], name, "it goes on with what is there");
+    assert_eq!(made["backup"], name, "the unfinished backup must be resumed");
     quorate(&cluster, &["backup", "verify", text(&place)], 0).await;
 
-    // Whoever watches the nodes sees when the next one is missing.
+    // The node's metrics show the schedule, so that monitoring can detect a missed backup.
     let every = format!("quorate_backup_every_seconds{{place=\"{}\"}}", text(&place));
     let shown = async |seconds: Option<f64>| {
         let shown = eventually("the node shows it", SOON, async || {
@@ -292,14 +292,17 @@ async fn an_interrupted_backup_goes_on_and_is_whole() {
     shown(None).await;
     quorate(&cluster, &["backup", "unschedule", text(&place)], 1).await;
 
-    // An old one that cannot be removed is a failure, but the new one is whole.
+    // If an old backup cannot be removed, the command fails, but the new backup is complete.
     std::fs::create_dir(backup.join("in the way")).unwrap();
     let made = quorate(&cluster, &create, 1).await;
-    assert!(made.stderr.contains("is whole all the same"), "{made:?}");
+    assert!(
+        made.stderr.contains("the new backup quorate-") && made.stderr.contains("is complete"),
+        "{made:?}"
+    );
     quorate(&cluster, &["backup", "verify", text(&place)], 0).await;
 }
 
-/// As after `| head -1`, or when a log collector has ended.
+/// Standard output is closed, as after `| head -1` or when a log collector has exited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_closed_output_cuts_no_work_short() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
@@ -324,7 +327,8 @@ async fn a_closed_output_cuts_no_work_short() {
     assert_eq!(loft.json().unwrap()["attributes"]["restoring_from"], Value::Null);
 }
 
-/// Has no rooms, and never answers who makes one or asks for users.
+/// Starts a fake node and returns its URL. It never responds to writes or to user look-ups, and returns 404 for all
+/// other reads.
 fn silent_node() -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -349,7 +353,7 @@ fn silent_node() -> String {
     url
 }
 
-/// Of all messages, by name and number.
+/// Returns the sender's name and id for each message of the room.
 async fn senders(cluster: &Cluster, room: &str) -> Vec<(String, u64)> {
     let page = cluster.expect(1, Call::get(messages(room)), 200).await.unwrap();
     let page = page.json().unwrap();
@@ -381,7 +385,7 @@ async fn a_restored_room_is_for_those_who_were_in_it() {
     let made = quorate(&cluster, &["backup", "create", text(&place), "--output", "json"], 0).await;
     let made: Value = serde_json::from_str(&made.stdout).unwrap();
 
-    // Somebody else has the name now.
+    // Delete bob and create a different user with the same name.
     for gone in ["/v1/rooms/den", "/v1/users/bob"] {
         let gone = Call::new(reqwest::Method::DELETE, gone);
         cluster.expect(1, gone, 204).await.unwrap();
@@ -389,8 +393,9 @@ async fn a_restored_room_is_for_those_who_were_in_it() {
     cluster.create_user(1, "bob").await.unwrap();
     let restore = ["backup", "restore", text(&place), "--room", "den"];
     let restored = quorate(&cluster, &restore, 0).await;
-    assert!(restored.stderr.contains("were deleted: bob"), "{restored:?}");
-    // What he has written is not the other's now. What ada has written is hers, as before.
+    let left_out = "were deleted, so they were not added to den: bob";
+    assert!(restored.stderr.contains(left_out), "{restored:?}");
+    // The old bob's message is not attributed to the new bob. Ada's message keeps its sender.
     let after = senders(&cluster, "den").await;
     assert_eq!(after[0], before[0]);
     let new_name = format!("bob-{}", before[1].1);
@@ -404,7 +409,7 @@ async fn a_restored_room_is_for_those_who_were_in_it() {
     let members = members["members"].as_array().unwrap();
     assert!(members.len() == 1 && members[0]["user"] == "ada", "{members:?}");
 
-    // A room that is there is left alone, unless it is what an interrupted restore has made.
+    // A restore does not touch an existing room, unless an interrupted restore created that room.
     quorate(&cluster, &restore, 1).await;
     quorate(&cluster, &[&restore[..], &["--to", "lobby"]].concat(), 1).await;
     let mark = format!("{}/den", made["backup"].as_str().unwrap());
@@ -416,7 +421,7 @@ async fn a_restored_room_is_for_those_who_were_in_it() {
     let den = cluster.expect(1, Call::get("/v1/rooms/den"), 200).await.unwrap();
     assert_eq!(den.json().unwrap()["attributes"], json!({ "color": "red" }));
 
-    // Nobody else can read what is unpacked, and nothing of it stays after a signal.
+    // Only the owner can read the unpacked files, and they are removed after a signal.
     let work = cluster.folder().join("work");
     std::fs::create_dir(&work).unwrap();
     let node = silent_node();

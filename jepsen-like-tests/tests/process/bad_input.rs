@@ -1,12 +1,12 @@
-//! Whatever a caller sends, it gets the documented code as problem+json, nothing changes, and the
-//! node goes on.
+//! Every invalid request gets the documented error code as problem+json. It changes nothing, and the node keeps
+//! running.
 
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Answer, Call};
 use reqwest::Method;
 use serde_json::{Value, json};
 
-/// One mistake and what the contract says to it.
+/// An invalid request and the response that the API contract specifies for it.
 struct Case {
     what: String,
     call: Call,
@@ -32,7 +32,7 @@ const JSON: &str = "application/json";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_mistake_gets_its_code_and_changes_nothing() {
     let cluster = Cluster::options().start().await.unwrap();
-    // ann talks in the hall, which is public, and in the den, where bob is a stranger.
+    // Ann writes in the public room `hall` and in the group `den`. Bob is not a member of `den`.
     for user in ["ann", "bob"] {
         cluster.create_user(1, user).await.unwrap();
     }
@@ -47,7 +47,7 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
     }
     let leader = cluster.leader().await.unwrap();
     let follower = cluster.others(leader)[0];
-    // Its rise is a change as well, and not one that a mistake has made.
+    // The version upgrade also changes the store, so wait for it before recording the state.
     cluster.wait_version(crate::CLUSTER_VERSION).await.unwrap();
     let before = store(&cluster, leader).await;
 
@@ -61,7 +61,7 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
         },
     ) in every_case().into_iter().enumerate()
     {
-        // A mistake is a mistake wherever it is made.
+        // The leader and a follower must respond alike.
         for node in [leader, follower] {
             let request_id = format!("mistake-{number}");
             let answer = cluster
@@ -80,7 +80,7 @@ async fn each_mistake_gets_its_code_and_changes_nothing() {
     }
 }
 
-/// What can be seen of the store, and the position of all that was ever applied.
+/// Returns the store's position, which any change would advance, and its visible content.
 async fn store(cluster: &Cluster, node: u64) -> (String, Vec<Value>) {
     let mut seen = Vec::new();
     let mut position = String::new();
@@ -113,7 +113,7 @@ fn assert_problem(answer: &Answer, status: u16, code: &str, what: &str) {
         );
     }
     assert_eq!(problem["outcome"], "not_applied", "{what}");
-    assert_eq!(problem["retryable"], false, "{what}: the same request cannot do better");
+    assert_eq!(problem["retryable"], false, "{what}: a retry cannot succeed");
     assert_eq!(problem["request_id"].as_str(), answer.header("X-Request-Id"), "{what}");
 }
 
@@ -132,7 +132,7 @@ fn every_case() -> Vec<Case> {
     .collect()
 }
 
-/// Bodies that are not what the route takes.
+/// Returns cases with bodies that the route does not accept.
 fn bodies() -> Vec<Case> {
     let raw = |path: &str, body: &[u8]| Call::new(Method::POST, path).raw(JSON, body.to_vec());
     let user = |body: Value| Call::post(USERS, &body);
@@ -204,7 +204,7 @@ fn bodies() -> Vec<Case> {
     ]
 }
 
-/// Names that are none, in bodies and in paths.
+/// Returns cases with invalid names, in bodies and in paths.
 fn names() -> Vec<Case> {
     let long = "n".repeat(129);
     let decomposed = "e\u{301}";
@@ -253,7 +253,7 @@ fn names() -> Vec<Case> {
     cases
 }
 
-/// One more than the contract allows.
+/// Returns cases that are just outside a size limit.
 fn sizes() -> Vec<Case> {
     let text = "t".repeat((64 << 10) + 1);
     // 21,846 characters of three bytes: fewer characters than 64 KiB, but more bytes.
@@ -287,7 +287,7 @@ fn sizes() -> Vec<Case> {
             413,
             "too_large",
         ),
-        case("a batch of none", batch(0), 400, "bad_request"),
+        case("an empty batch", batch(0), 400, "bad_request"),
         case("a batch of 1001", batch(1001), 413, "too_large"),
         case(
             "a batch with one text too long",
@@ -298,7 +298,7 @@ fn sizes() -> Vec<Case> {
     ]
 }
 
-/// Limits, seqs and positions that are none.
+/// Returns cases with invalid limits, seqs and cursors.
 fn numbers() -> Vec<Case> {
     let mut cases = Vec::new();
     for path in [HALL, USERS, ROOMS, "/v1/rooms/hall/members"] {
@@ -329,7 +329,7 @@ fn numbers() -> Vec<Case> {
         "bad_request",
     ));
     cases.push(case(
-        "a page of a cursor nobody gave",
+        "an invalid cursor",
         Call::get(format!("{USERS}?cursor=%00")),
         400,
         "bad_request",
@@ -432,13 +432,13 @@ fn unknown_things() -> Vec<Case> {
             "already_exists",
         ),
         case(
-            "a method that the route has not",
+            "a method that the route does not support",
             Call::put(USERS, &json!({})),
             405,
             "method_not_allowed",
         ),
         case(
-            "a method that nobody has",
+            "an unknown method",
             Call::new(method("BREW"), HALL),
             405,
             "method_not_allowed",
@@ -453,7 +453,7 @@ fn unknown_things() -> Vec<Case> {
     ]
 }
 
-/// bob is no member of the den.
+/// Returns cases in which bob lacks permission, mostly because bob is not a member of `den`.
 fn strangers() -> Vec<Case> {
     let path = |rest: &str| format!("/v1/rooms/den{rest}");
     let calls = [
@@ -469,12 +469,12 @@ fn strangers() -> Vec<Case> {
             Call::post(path("/messages/batch"), &json!({ "messages": [{ "text": "hi" }] })),
         ),
         (
-            "adds himself",
+            "joins the room",
             Call::put(path("/members/bob"), &json!({ "role": "member" })),
         ),
     ];
     let stranger =
-        |(what, call): (&str, Call)| case(&format!("a stranger {what}"), call.as_user("bob"), 403, "not_a_member");
+        |(what, call): (&str, Call)| case(&format!("a non-member {what}"), call.as_user("bob"), 403, "not_a_member");
     let mut cases: Vec<Case> = calls.into_iter().map(stranger).collect();
     let as_ann = json!({ "messages": [{ "text": "hi", "sender": "ann" }] });
     cases.push(case(
@@ -486,7 +486,7 @@ fn strangers() -> Vec<Case> {
     cases
 }
 
-/// Headers that do not parse, and conditions that do not hold.
+/// Returns cases with malformed headers or failing preconditions.
 fn headers() -> Vec<Case> {
     let send = || Call::post(HALL, &json!({ "text": "hi" }));
     let patch = || Call::new(Method::PATCH, "/v1/users/ann").json(&json!({ "display_name": "Ann" }));
@@ -498,20 +498,20 @@ fn headers() -> Vec<Case> {
             send().header("Request-Timeout-Ms", "60001"),
         ),
         bad(
-            "a position that nobody gave",
+            "an invalid position",
             Call::get(HALL).header("X-Quorate-Min-Position", "banana"),
         ),
         bad(
-            "an event that nobody sent",
+            "an invalid event id",
             Call::get("/v1/rooms/hall/stream").header("Last-Event-ID", "banana"),
         ),
         bad("a key of 129 bytes", send().key(&"k".repeat(129))),
         bad("an empty key", send().key("")),
         bad(
-            "a caller's name that is none",
+            "an invalid caller name",
             Call::get(HALL).header("X-Quorate-User", "a%20b"),
         ),
-        bad("an If-Match that is no tag", patch().header("If-Match", "7")),
+        bad("an If-Match that is not an entity tag", patch().header("If-Match", "7")),
         bad("an If-Lock without a token", send().header("If-Lock", "deploy")),
         case(
             "an If-Match of another revision",
@@ -520,7 +520,7 @@ fn headers() -> Vec<Case> {
             "precondition_failed",
         ),
         case(
-            "an If-Lock of no lock",
+            "an If-Lock for a lock that is not held",
             send().header("If-Lock", "deploy;token=1"),
             412,
             "lock_lost",
@@ -528,7 +528,7 @@ fn headers() -> Vec<Case> {
     ]
 }
 
-/// The bounds themselves are inside.
+/// All limits are inclusive.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_just_fits_is_taken() {
     let cluster = Cluster::options().start().await.unwrap();

@@ -1,5 +1,5 @@
-//! `quorate bench` against a real cluster: each workload for a moment. No speed is asserted; what is, is that the
-//! figures are there, that they fit each other, and what a run leaves behind.
+//! Runs each workload of `quorate bench` briefly against a real cluster. The tests do not assert any speed. They check
+//! that the figures are present and consistent, and which data a run leaves behind.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use quorate_torture::cluster::{Cluster, built_binary};
 use quorate_torture::http::Call;
 use serde_json::Value;
 
-/// A workload here takes a second or two; the machine may be busy.
+/// A workload takes a second or two here. The rest is a margin for a busy machine.
 const BENCH_TIMEOUT: Duration = Duration::from_secs(60);
 
 async fn bench(cluster: &Cluster, line: &str) -> Output {
@@ -17,7 +17,7 @@ async fn bench(cluster: &Cluster, line: &str) -> Output {
     run(cluster.cli(&args), BENCH_TIMEOUT).await.unwrap()
 }
 
-/// Runs it for a moment, and gives what it printed.
+/// Runs a workload briefly and returns its JSON output.
 async fn measured(cluster: &Cluster, line: &str) -> Value {
     let line = format!("{line} --duration 700ms --warm-up 200ms --output json");
     let output = bench(cluster, &line).await;
@@ -33,7 +33,7 @@ async fn measured(cluster: &Cluster, line: &str) -> Value {
     printed
 }
 
-/// How many were timed of this kind, of which all figures are in order.
+/// Checks that the percentiles of this kind of operation are in order, and returns how many operations were timed.
 fn timed(printed: &Value, kind: &str) -> Result<u64> {
     let times = printed["times"].as_array().context("times")?;
     let times = times.iter().find(|times| times["kind"] == kind).context("the kind")?;
@@ -80,12 +80,12 @@ async fn messages_are_sent_counted_and_read_back() {
     assert_eq!(printed["settings"]["message_bytes"], 256);
     assert_eq!((count(&cluster, "rooms").await, count(&cluster, "users").await), (3, 2));
 
-    // Open loop, HTTP/2, keys; and nothing is left.
+    // An open loop over HTTP/2 with idempotency keys. `--cleanup` removes everything that the run created.
     let line = "send --rate 100 --rooms 2 --http 2 --keyed --nodes leader --cleanup --message-bytes 5";
     let printed = measured(&cluster, line).await;
     let open = &printed["open_loop"];
     assert_eq!(open["per_second_due"], 100.0);
-    // Of 90 that were due all were asked, or are told.
+    // About 70 operations were due after the warm-up. Each was either sent or reported as not started.
     let not_started = open["not_started"].as_u64().unwrap();
     assert!(timed(&printed, "send").unwrap() + not_started >= 70, "{printed}");
     assert_eq!(printed["left"], Value::Null);
@@ -151,11 +151,11 @@ async fn deliveries_and_hand_overs_are_timed() {
         (&deliveries["missing"], &deliveries["subscribers"]),
         (&0.into(), &6.into())
     );
-    // Each message comes to the three who read its room.
+    // Each message is delivered to the three subscribers of its room.
     assert_eq!(
         deliveries["delivered"].as_u64().unwrap() % 3,
         0,
-        "each of a room's readers is given the same: {printed}"
+        "all subscribers of a room must get the same messages: {printed}"
     );
     assert!(deliveries["times"]["p50_ms"].as_f64().unwrap() > 0.0, "{printed}");
 
@@ -182,17 +182,17 @@ async fn the_gap_of_a_failover_is_found_and_nothing_is_lost() {
     assert_eq!(printed["lost"], 0);
     assert!(printed["acknowledged"].as_u64().unwrap() > 100, "{printed}");
 
-    // A command that does nothing moves no leader: the run says so instead of making a gap up.
+    // If the kill command does nothing, the leader stays. The run must fail instead of reporting a gap.
     let line = "failover --rounds 1 --calm 100ms --recover-within 1s --kill-command true";
     let output = bench(&cluster, line).await;
     assert_eq!(output.code, Some(1), "{output:?}");
-    assert!(output.stderr.contains("nobody but node"), "{output:?}");
+    assert!(output.stderr.contains("no node took over from node"), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_leader_comes_back_by_the_commands_that_are_given() {
     let cluster = Cluster::options().start().await.unwrap();
-    // As an operator would: the leader's id picks the process, by a file that names it.
+    // The commands find the leader's process through a pid file, as an operator's script would.
     let folder = cluster.folder();
     for id in cluster.ids() {
         let pid = cluster.node(id).process().id().unwrap();
@@ -209,7 +209,7 @@ async fn a_killed_leader_comes_back_by_the_commands_that_are_given() {
     assert_eq!(output.code, Some(0), "{output:?}");
     let printed: Value = serde_json::from_str(&output.stdout).unwrap();
     assert_eq!(printed["lost"], 0, "{printed}");
-    // A paused leader is missed after its heartbeats are: that is not done in no time.
+    // A paused leader is detected only by its missing heartbeats, which takes time.
     assert!(printed["max_gap_ms"].as_f64().unwrap() > 50.0, "{printed}");
 }
 

@@ -1,5 +1,5 @@
-//! Requests that no HTTP library would send. They fail below routing, so a bare 4xx or a closed
-//! connection will do; but they change nothing, hold nothing for long, and the node goes on.
+//! Malformed requests that no HTTP library would send. They fail before routing, so a bare 4xx or a closed connection
+//! is enough. They must change nothing, must not hold a connection for long, and must not stop the node.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use quorate_torture::cluster::Cluster;
 use quorate_torture::http::Call;
 use quorate_torture::raw::{RawAnswer, exchange};
 
-/// Longer than a node gives to a request that does not go on.
+/// Longer than the node's time-out for a stalled request.
 const CLOSED_WITHIN: Duration = Duration::from_secs(40);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -25,7 +25,7 @@ async fn broken_requests_are_closed_and_change_nothing() {
             .iter()
             .map(|(_, bytes)| exchange(address, bytes, CLOSED_WITHIN)),
     );
-    // While they hang there, others are served.
+    // Other clients are served while these requests hang.
     let served = async {
         for _ in 0..20 {
             cluster.expect(node, Call::get("/v1/users"), 200).await.unwrap();
@@ -95,7 +95,7 @@ fn broken_requests() -> Vec<(&'static str, Vec<u8>)> {
             post("Content-Length: -19", r#"{"user":"smuggled"}"#),
         ),
         (
-            "a Content-Length beyond all numbers",
+            "a Content-Length that overflows",
             post("Content-Length: 99999999999999999999999", r#"{"user":"smuggled"}"#),
         ),
         (
@@ -110,7 +110,7 @@ fn broken_requests() -> Vec<(&'static str, Vec<u8>)> {
             post("Transfer-Encoding: smoke", r#"{"user":"smuggled"}"#),
         ),
         (
-            "a line feed in a header",
+            "a NUL byte in a header",
             b"GET /v1/users HTTP/1.1\r\nHost: x\r\nX-A: b\x00c\r\n\r\n".to_vec(),
         ),
         (

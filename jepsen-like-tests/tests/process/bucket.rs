@@ -1,4 +1,4 @@
-//! Backups in a bucket, as a server that speaks S3 keeps it: also when they are interrupted, and when the bucket is not theirs.
+//! Backups in a bucket of an S3-compatible server, including interrupted backups and denied access.
 
 mod failures;
 mod stores;
@@ -30,29 +30,29 @@ use crate::{CLUSTER_VERSION, SOON};
 const KEY_ID: &str = "quorate";
 const SECRET: &str = "not a secret";
 const PLACE: &str = "s3://backups/chat";
-/// Together more than two pieces, however the store packs them.
+/// The messages fill more than two pieces of a backup, however well the store compresses them.
 const MESSAGES: usize = 200;
 const MESSAGE_BYTES: usize = 60_000;
 
-/// What the server does with a request.
+/// How the server handles a request.
 #[derive(Clone, Copy)]
 enum Handling {
     Serve,
-    /// Does nothing, and answers with this status and body.
+    /// Respond with this status and body, without executing the request.
     Raw(u16, &'static str),
-    /// The same with an error that has this message.
+    /// Like `Raw`, but the body is an S3 error with this message.
     Answer(u16, &'static str),
     Stall,
 }
 
-/// Decides by method, path and headers.
+/// Chooses the handling of a request from its method, path and headers.
 type Rule = Box<dyn Fn(&str, &str, &HeaderMap) -> Handling + Send>;
 
 /// A server with one bucket, `backups`.
 struct Store {
     url: String,
     root: PathBuf,
-    /// Pieces that may yet be stored. Who stores one more waits.
+    /// One permit for each piece that may still be stored. An upload waits if no permit is left.
     pieces: Arc<Semaphore>,
     rule: Arc<Mutex<Rule>>,
 }
@@ -98,7 +98,7 @@ impl Store {
                 });
                 tokio::spawn(async move {
                     let server = Builder::new(TokioExecutor::new());
-                    // A client that was killed has said nothing wrong.
+                    // Ignore errors, because the tests kill clients in mid-request.
                     let _ = server.serve_connection(TokioIo::new(socket), answer).await;
                 });
             }
@@ -115,7 +115,7 @@ impl Store {
         *self.rule.lock().unwrap() = Box::new(rule);
     }
 
-    /// The program, with the right to use the bucket.
+    /// Returns a `quorate` command with credentials for the bucket.
     fn command(&self, cluster: &Cluster, args: &[&str]) -> tokio::process::Command {
         let mut command = cluster.cli(args);
         command
@@ -144,7 +144,7 @@ impl Store {
             .collect()
     }
 
-    /// The pieces of all backups that are stored.
+    /// Returns the paths of the stored pieces of all backups.
     fn stored(&self) -> Vec<PathBuf> {
         let files = |dir: &Path| -> Vec<PathBuf> {
             let entries = std::fs::read_dir(dir).into_iter().flatten();
@@ -178,7 +178,7 @@ async fn a_bucket_has_whole_backups_whatever_happens_to_them() {
     let store = Store::start(cluster.folder().join("s3")).await;
     let create = ["backup", "create", PLACE, "--keep", "1"];
 
-    // Killed when one piece is there. The next one goes on with it.
+    // Kill the command after one piece is stored. The next run resumes that backup.
     let mut interrupted = store.command(&cluster, &create).spawn().unwrap();
     store.pieces.add_permits(1);
     eventually("a piece is stored", SOON, async || match store.stored().len() {
@@ -194,14 +194,14 @@ async fn a_bucket_has_whole_backups_whatever_happens_to_them() {
         "{unfinished:?}"
     );
     store.quorate(&cluster, &["backup", "verify", PLACE], 1).await;
-    // Those that the killed one waits with come to nothing.
+    // The killed command's pending uploads may use up some of these permits.
     store.pieces.add_permits(1000);
     store.quorate(&cluster, &create, 0).await;
     let first = store.list(&cluster).await;
     assert_eq!(first, [(unfinished[0].0.clone(), "whole".to_owned())]);
     store.quorate(&cluster, &["backup", "verify", PLACE], 0).await;
 
-    // A newer one takes its place.
+    // A newer backup replaces the first one.
     store.quorate(&cluster, &create, 0).await;
     let second = store.list(&cluster).await;
     assert!(second.len() == 1 && second[0].0 > first[0].0, "{first:?}, {second:?}");
@@ -223,7 +223,7 @@ async fn a_bucket_has_whole_backups_whatever_happens_to_them() {
     assert!(found.stderr.contains("damaged"), "{found:?}");
 }
 
-/// The message says what is wrong, and nobody waits for it.
+/// The command fails promptly, with a one-line message that names the cause.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_may_not_use_the_bucket_is_told_why() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();

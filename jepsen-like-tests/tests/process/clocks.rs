@@ -1,4 +1,4 @@
-//! One wrong wall clock is reported, and does not reach the history.
+//! A node reports that its wall clock is wrong, and the wrong time does not appear in message timestamps.
 
 use jiff::Timestamp;
 use quorate_torture::cluster::Cluster;
@@ -37,7 +37,7 @@ async fn a_leader_whose_clock_jumps_stamps_the_time_of_the_others() {
         .unwrap();
         send().await;
     }
-    // The clock of a node that is down still counts.
+    // The last known clock of a node that is down still counts towards the majority.
     cluster.kill(cluster.others(leader)[0]).await.unwrap();
     send().await;
     eventually("the node warns of its clock", SOON, async || {

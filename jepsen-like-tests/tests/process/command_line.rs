@@ -1,4 +1,4 @@
-//! The command line as scripts use it: exit codes, and a `tail` that follows across a dead leader.
+//! The command line as scripts use it: exit codes, and a `tail` that continues through a failover.
 
 mod check;
 mod secrets;
@@ -17,7 +17,7 @@ use tokio::net::TcpListener;
 
 use crate::{CLUSTER_VERSION, SOON};
 
-/// A command may go on asking for as long as its own time-out, 30 s.
+/// Longer than the 30 s for which a command retries by default.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 
 async fn quorate(cluster: &Cluster, args: &[&str]) -> Output {
@@ -50,7 +50,7 @@ async fn exit_codes_say_done_refused_usage_or_unknown() {
     ] {
         let output = quorate(&cluster, &refused).await;
         assert_eq!(output.code, Some(1), "{refused:?}: {output:?}");
-        assert!(!output.stderr.is_empty(), "{refused:?}: a refusal says why");
+        assert!(!output.stderr.is_empty(), "{refused:?}: a refusal must print its reason");
     }
     for usage in [
         vec!["send", "hall"],
@@ -61,7 +61,7 @@ async fn exit_codes_say_done_refused_usage_or_unknown() {
         let output = quorate(&cluster, &usage).await;
         assert_eq!(output.code, Some(2), "{usage:?}: {output:?}");
     }
-    // Options may stand anywhere on the line.
+    // Global options may come before the subcommand.
     let early = run(
         cluster.bare_cli(&["--endpoints", &cluster.endpoints(), "status"]),
         COMMAND_TIMEOUT,
@@ -90,7 +90,7 @@ async fn a_message_is_edited_shown_and_redacted() {
     let mut lines = BufReader::new(tail.stdout.take().unwrap()).lines();
     let mut shown = async || {
         let line = tokio::time::timeout(SOON, lines.next_line()).await;
-        line.expect("the tail shows it").unwrap().expect("the tail goes on")
+        line.expect("tail prints a line").unwrap().expect("tail keeps running")
     };
     assert!(shown().await.ends_with("<ann> helo"));
 
@@ -124,7 +124,7 @@ async fn a_message_is_edited_shown_and_redacted() {
     }
 }
 
-/// A node that takes the request and dies before it answers.
+/// A fake node accepts the request and closes the connection without responding.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_send_whose_outcome_is_unknown_exits_with_3() {
     let cluster = Cluster::options().start().await.unwrap();
@@ -136,7 +136,7 @@ async fn a_send_whose_outcome_is_unknown_exits_with_3() {
                 return;
             };
             let mut request = vec![0; 64 << 10];
-            // Once something of the request has come, the connection ends.
+            // Close the connection as soon as part of the request has arrived.
             let _ = stream.read(&mut request).await;
         }
     });
@@ -146,7 +146,7 @@ async fn a_send_whose_outcome_is_unknown_exits_with_3() {
     dying.abort();
     let output = output.unwrap();
     assert_eq!(output.code, Some(3), "{output:?}");
-    assert!(!output.stderr.is_empty(), "it says that the outcome is not known");
+    assert!(!output.stderr.is_empty(), "the unknown outcome must be reported");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -157,7 +157,7 @@ async fn tail_follows_across_a_dead_leader_and_shows_each_message_once() {
     let mut tail = command.stderr(Stdio::inherit()).spawn().unwrap();
     let mut lines = BufReader::new(tail.stdout.take().unwrap()).lines();
 
-    // Until the tail listens, what it shows is its own affair: from the first shown message on, all must come.
+    // `tail` may miss messages until it has connected. After the first message that it prints, it must print all.
     let mut sent = 0_u64;
     let mut send = async |node: u64| {
         let call =
@@ -178,7 +178,7 @@ async fn tail_follows_across_a_dead_leader_and_shows_each_message_once() {
     let first = loop {
         send(1).await;
         if let Ok(line) = tokio::time::timeout(Duration::from_millis(100), lines.next_line()).await {
-            break seq_of(&line.unwrap().expect("the tail goes on"));
+            break seq_of(&line.unwrap().expect("tail keeps running"));
         }
     };
     let leader = cluster.leader().await.unwrap();
@@ -196,13 +196,13 @@ async fn tail_follows_across_a_dead_leader_and_shows_each_message_once() {
     for expected in first + 1..=last {
         let line = tokio::time::timeout(SOON, lines.next_line()).await;
         let line = line
-            .unwrap_or_else(|_| panic!("seq {expected} of {last} does not come"))
+            .unwrap_or_else(|_| panic!("seq {expected} of {last} was not printed"))
             .unwrap();
-        assert_eq!(seq_of(&line.expect("the tail goes on")), expected);
+        assert_eq!(seq_of(&line.expect("tail keeps running")), expected);
     }
     assert!(
         tail.try_wait().unwrap().is_none(),
-        "the tail goes on until it is stopped"
+        "tail must run until it is stopped"
     );
 }
 

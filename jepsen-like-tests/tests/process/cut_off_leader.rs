@@ -1,5 +1,4 @@
-//! A leader that is cut off from its peers, but not from its clients, must not answer as if it
-//! still led.
+//! A leader that is cut off from its peers, but not from its clients, must not respond as if it were still the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +19,7 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let old = cluster.leader().await.unwrap();
     let others = cluster.others(old);
-    // Reads and writes everywhere, the cut-off node included, before, during and after the cut.
+    // Clients read and write on all nodes, including the old leader, before, during and after the partition.
     let load = Load::start(&chat, &others, 2, 1);
     let load_on_old = Load::start(&chat, &[old], 1, 2);
     chat.wait_acknowledged(50, SOON).await.unwrap();
@@ -30,7 +29,7 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     let new = cluster.leader_after(old).await.unwrap();
     let process = chat.history.new_client();
     let Sent::Committed { seq, position } = chat.send(process, new, "hall", SOON).await else {
-        panic!("the majority's leader commits")
+        panic!("the new leader did not commit the message")
     };
 
     let process = chat.history.new_client();
@@ -42,7 +41,7 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
         );
         assert_eq!(read.json().unwrap()["outcome"], "not_applied", "{read}");
     }
-    // A local read still answers, and what it does not show proves that the cut is real.
+    // A local read still succeeds. It lacks the new message, which proves that the partition works.
     let local = Call::get(format!("{}?level=local", messages("hall")));
     let (_, last_seq) = page_of(&cluster.expect(old, local.clone(), 200).await.unwrap()).unwrap();
     assert!(last_seq < seq, "node {old} is cut off and has seq {last_seq} of {seq}");
@@ -51,7 +50,7 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
         .await
         .unwrap();
     assert_eq!(not_yet.code(), "not_ready");
-    // Nor does it acknowledge a write.
+    // The old leader must not acknowledge a write either.
     let process = chat.history.new_client();
     let refused = chat.send(process, old, "hall", TIMEOUT).await;
     assert!(matches!(refused, Sent::Refused(_) | Sent::Unknown(_)), "{refused:?}");
@@ -84,8 +83,8 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
     );
 }
 
-/// A leader whose messages still go out but who hears nothing any more cannot commit; it must not
-/// keep the others from choosing one who can.
+/// A leader that can send but not receive cannot commit. Its heartbeats must not prevent the other nodes from electing
+/// a new leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_hears_nothing_is_replaced() {
     let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
@@ -107,8 +106,8 @@ async fn a_leader_that_hears_nothing_is_replaced() {
     chat.judge().await.unwrap();
 }
 
-/// A follower whose messages do not arrive cannot be elected. It must not raise its term meanwhile
-/// (pre-vote), or it would depose the leader on its return. Connections that are reset are made again.
+/// A follower whose messages are lost cannot be elected. Pre-vote must keep it from raising its term, or it would
+/// depose the leader on its return. The test also checks that nodes reconnect after a connection reset.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_muted_follower_and_reset_connections_stop_nothing() {
     let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());

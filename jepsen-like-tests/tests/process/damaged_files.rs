@@ -1,9 +1,9 @@
-//! One node's files are damaged while it is stopped, each kind in each way: it says what it found and
-//! stays out, or it comes back whole; the others serve all through, and nothing is lost.
+//! Damages each kind of file of a stopped node in each way. The node must either report the damage and stay out of the
+//! cluster, or restart with correct data. The other nodes serve throughout, and nothing is lost.
 //!
-//! After a node has stayed out, the damage is undone by putting back what the file held: only because it
-//! ended before it took part in anything is its directory still what the cluster counts on. A node that
-//! took part and then found damage is replaced, as an operator would.
+//! If the node stayed out, the test restores the undamaged directory. That is safe only because the node exited before
+//! it voted or acknowledged anything. A node that rejoined and found the damage later is replaced, as an operator would
+//! do.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -20,16 +20,16 @@ use serde_json::json;
 
 use crate::{CLUSTER_VERSION, SOON};
 
-/// The log of a node is short, so that its state cannot be made from it again.
+/// Keeps the log short, so that a node cannot rebuild its state from the log.
 const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
 const ARCHIVE_BYTES: u64 = 3 << 20;
 
-/// The kind of the Raft log's files. Some of them hold only zeros or purged entries, and damage to those is harmless.
+/// The pattern of the Raft log's segment files. Damage is harmless in those that hold only zeros or purged entries.
 const SEGMENTS: &str = "log/segments/*.log";
-/// Where a write-ahead log of RocksDB is damaged. A middle byte may lie where nothing was written yet.
+/// The offset at which a RocksDB write-ahead log is damaged. The middle of the file may still be unwritten.
 const IN_THE_FIRST_WRITE: usize = 20;
-/// So many writes are in the log, seen by its mark. The node marks each as confirmed before it begins the next, and few
-/// of them have no entries.
+/// The number of log writes to wait for, counted as distinct contents of the mark file. The node marks each write as
+/// synced before it begins the next, and few writes are without entries.
 const WRITES: usize = 6;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -43,9 +43,9 @@ const DAMAGES: [Damage; 3] = [Damage::Flip, Damage::Cut, Damage::Delete];
 
 #[derive(Debug, PartialEq)]
 enum Outcome {
-    /// It ended without having taken part in anything.
+    /// The node exited before it rejoined the cluster.
     StaysOut,
-    /// It took part, then found the damage, and ended or told of it when states were compared.
+    /// The node rejoined and found the damage later. It then exited, or reported the damage when states were compared.
     FoundLater,
     Whole,
 }
@@ -54,7 +54,7 @@ enum Outcome {
 async fn damage_to_the_log_and_to_the_identity_is_found() {
     let mut victim = Victim::begin().await;
     let outcomes = victim.damage_each(|kind| !kind.starts_with("state")).await;
-    // Without these the node cannot know what it has promised.
+    // Without these files the node cannot know its votes and acknowledged entries.
     for (kind, damage) in [
         ("IDENTITY", Damage::Flip),
         ("IDENTITY", Damage::Cut),
@@ -81,15 +81,15 @@ async fn damage_to_the_state_is_found() {
     victim.end().await;
 }
 
-/// A cluster at work, and the node of it that has bad luck.
+/// A cluster under load, and the node whose files are damaged.
 struct Victim {
     cluster: Arc<Cluster>,
     chat: Arc<Chat>,
     load: Load,
     id: u64,
-    /// Its directory as it was when it was stopped last.
+    /// A copy of the node's directory, taken when the node last stopped.
     good: PathBuf,
-    /// The text of a message that the node synced and confirmed shortly before it was stopped last.
+    /// The text of a message that the node synced and acknowledged shortly before it last stopped.
     confirmed: String,
     replaced: bool,
 }
@@ -126,7 +126,7 @@ impl Victim {
         self.cluster.node(self.id).data().to_owned()
     }
 
-    /// Stops the node, so that it has all kinds of files. Keeps a copy.
+    /// Restarts the node and lets it work until it has all kinds of files. Then kills it and copies its directory.
     async fn fresh(&mut self) {
         if self.cluster.node(self.id).process().runs() {
             self.cluster.kill(self.id).await.unwrap();
@@ -150,7 +150,7 @@ impl Victim {
             .min_position(&position)
             .timeout(SOON);
         self.cluster.expect(self.id, there, 200).await.unwrap();
-        // What a node has applied it need not have on its disk yet.
+        // The node may apply an entry before it has synced it, so wait for several more log writes.
         let mut seen = BTreeSet::new();
         eventually("the log was written several times", SOON, async || {
             let mark = fs::read(self.dir().join("log.mark")).map_err(|error| error.to_string())?;
@@ -172,7 +172,7 @@ impl Victim {
         for kind in kinds(&self.good).into_keys().filter(|kind| wanted(kind)) {
             cases.extend(DAMAGES.map(|damage| (kind.clone(), damage)));
         }
-        // Whole directories can go as well.
+        // Whole directories are deleted too.
         cases.extend(
             ["log", "state"]
                 .into_iter()
@@ -189,7 +189,7 @@ impl Victim {
         outcomes
     }
 
-    /// The file of that kind to damage, and the offset in it.
+    /// Returns the file of this kind to damage, and the offset of the damage.
     fn target(&self, kind: &str) -> (PathBuf, usize) {
         if kind == SEGMENTS {
             return find_in_log(&self.dir(), &self.confirmed);
@@ -223,7 +223,7 @@ impl Victim {
         })
         .await
         .unwrap_or_else(|error| panic!("{kind}, {damage:?}: {error:#}"));
-        // Everything is read for its hash, so damage that was not met yet is met now.
+        // Hashing the state reads all of it, which finds any damage that the node has not noticed yet.
         let told = match ready {
             true => self.tells_of_its_state().await,
             false => None,
@@ -243,7 +243,7 @@ impl Victim {
         let said = node.process().log_since(before) + &told.unwrap_or_default();
         assert!(
             says_what_it_found(&said),
-            "{kind}, {damage:?}: it does not say what it found: {said}"
+            "{kind}, {damage:?}: the damage is not reported: {said}"
         );
         if said.contains("node started") {
             self.replace().await;
@@ -253,8 +253,8 @@ impl Victim {
         Outcome::StaysOut
     }
 
-    /// Has all states compared. None: the node's is that of the others; else why it has no hash, or
-    /// nothing if it ended.
+    /// Compares the states of all nodes. Returns `None` if they agree. Otherwise returns the error that the node
+    /// reported instead of a hash, or an empty string if the node exited.
     async fn tells_of_its_state(&self) -> Option<String> {
         let node = self.cluster.node(self.id);
         let via = self.cluster.others(self.id)[0];
@@ -263,7 +263,7 @@ impl Victim {
             let nodes = compared["nodes"].as_array().map(Vec::as_slice).unwrap_or_default();
             let own = nodes.iter().find(|node| node["id"] == self.id);
             let own = own.ok_or_else(|| compared.to_string())?;
-            assert_ne!(own["differs"], true, "wrong, and it does not know: {compared}");
+            assert_ne!(own["differs"], true, "the state is silently wrong: {compared}");
             match own["error"].as_str() {
                 None if compared["agree"] == true => Ok(None),
                 Some(error) if says_what_it_found(error) => Ok(Some(error.to_owned())),
@@ -275,7 +275,7 @@ impl Victim {
         .unwrap()
     }
 
-    /// As docs/OPERATIONS.md has it.
+    /// Replaces the node as docs/OPERATIONS.md describes.
     async fn replace(&mut self) {
         let new = self.cluster.ids().into_iter().max().unwrap() + 1;
         self.chat.history.fault("replace", Some(self.id));
@@ -299,7 +299,7 @@ impl Victim {
     }
 }
 
-/// Whoever reads the last lines must learn that it is about the disk, not about a defect.
+/// Returns whether the log blames the data on disk, so that an operator does not suspect a bug.
 fn says_what_it_found(log: &str) -> bool {
     let log = log.to_lowercase();
     ["damaged", "corrupt", "has lost", "no identity file"]
@@ -307,9 +307,9 @@ fn says_what_it_found(log: &str) -> bool {
         .any(|word| log.contains(word))
 }
 
-/// The files of a directory by kind, the largest of each; numbers in names count for nothing. Of logs it is the one that
-/// was written last: an older one may not be needed any more, and a newer one not yet.
-/// Left out is what nobody reads: locks, RocksDB's own diary and its identity.
+/// Returns one file of each kind (see `kind_of`), normally the largest. For logs it is the most recently written one,
+/// because an older log may be obsolete and a newer one unused. Skips files that are never read: locks, and RocksDB's
+/// info log and identity file.
 fn kinds(dir: &Path) -> BTreeMap<String, PathBuf> {
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();
     let mut folders = vec![dir.to_owned()];
@@ -317,8 +317,8 @@ fn kinds(dir: &Path) -> BTreeMap<String, PathBuf> {
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();
             let within = path.strip_prefix(dir).unwrap().to_str().unwrap();
-            // What is below tmp/ is thrown away at each start. Damage to the search index has a test of its own.
-            // A node does without its notes on peers, and has none in its first seconds.
+            // tmp/ is emptied at each start, and damage to the search index has its own test. The PEERS file is
+            // optional, and does not exist during a node's first seconds.
             if within == "tmp" || within == "search" || within.starts_with("PEERS") {
                 continue;
             }
@@ -346,7 +346,7 @@ fn changed(path: &Path) -> SystemTime {
     fs::metadata(path).and_then(|data| data.modified()).unwrap()
 }
 
-/// `log/000012.sst` is of the kind `log/*.sst`.
+/// Replaces each number in the path with `*`, so that `log/000012.sst` becomes `log/*.sst`.
 fn kind_of(path: &str) -> String {
     let mut kind = String::new();
     for piece in path.split_inclusive(|c: char| !c.is_ascii_digit()) {
@@ -359,7 +359,7 @@ fn kind_of(path: &str) -> String {
     kind
 }
 
-/// The newest segment of the Raft log that holds the text, and the text's offset in it.
+/// Returns the newest segment of the Raft log that contains `text`, and the offset of `text` in it.
 fn find_in_log(dir: &Path, text: &str) -> (PathBuf, usize) {
     let segments = fs::read_dir(dir.join("log/segments")).unwrap();
     let found = segments.filter_map(|entry| {

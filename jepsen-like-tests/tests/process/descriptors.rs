@@ -1,4 +1,4 @@
-//! Clients cannot take the file descriptors that the log and the peers need.
+//! Clients cannot use up the file descriptors that the log and the peer connections need.
 
 use std::os::unix::fs::PermissionsExt;
 
@@ -28,7 +28,7 @@ async fn more_readers_than_descriptors_leave_the_leader_working() {
     for _ in 0..LIMIT + 50 {
         let mut reader = TcpStream::connect(node.address()).await.unwrap();
         let mut status = [0; 12];
-        // A connection that is refused may be reset before its answer is read.
+        // A refused connection may be reset before its response is read.
         let request = b"GET /v1/rooms/quiet/stream HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n";
         if reader.write_all(request).await.is_ok() && reader.read_exact(&mut status).await.is_ok() {
             admitted += usize::from(status.ends_with(b"200"));

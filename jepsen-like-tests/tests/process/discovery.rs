@@ -1,4 +1,5 @@
-//! Through three failovers an instance that dies is gone from every node within its ttl and a second, and one that lives stays.
+//! Service discovery through three failovers. A dead instance disappears from every node within its ttl plus one
+//! second, and a live instance stays registered.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -36,14 +37,15 @@ async fn the_dead_go_in_time_and_the_living_stay_through_three_failovers() {
         never = live(&cluster) => match never {},
         Err(error) = watch(&cluster, &living) => panic!("{error:#}"),
     }
-    // The watcher passes over nodes that do not answer.
+    // `watch` skips nodes that do not respond, so check every node once more.
     for node in cluster.ids() {
         let seen = cluster.expect(node, Call::get(SERVICE), 200).await.unwrap();
         assert_eq!(seen.json().unwrap()["instances"], json!([living.json().unwrap()]));
     }
 }
 
-/// One instance dies with the leader, and one when all nodes are back.
+/// Kills and restarts the leader. One instance stops its heartbeats when the leader dies, and another when all nodes
+/// are back.
 async fn fail_over(cluster: &Cluster, round: u64) -> Result<()> {
     let old = cluster.leader().await?;
     let dead = Dead::after_last_heartbeat(cluster, old, format!("with-leader-{round}")).await?;
@@ -79,10 +81,11 @@ impl Dead {
         })
     }
 
-    /// Each of the nodes stops showing it after its ttl, and at most a second later, counted from `since`.
+    /// Waits until the instance disappears from each node. Fails if it disappears before its ttl, or later than its ttl
+    /// plus one second after `since`.
     async fn goes(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
         let goes_from = async |node: u64| {
-            let (name, patience) = (&self.name, Patience::new("the dead instance goes", SOON));
+            let (name, patience) = (&self.name, Patience::new("the dead instance expires", SOON));
             loop {
                 let asked = since.elapsed();
                 let answer = cluster.expect(node, local(&self.position), 200).await?;
@@ -107,7 +110,7 @@ impl Dead {
     }
 }
 
-/// A heartbeat every third of the ttl, sent to all nodes so that a dead one does not delay it.
+/// Sends a heartbeat every third of the ttl. Each goes to all nodes, so that a dead node cannot delay it.
 async fn live(cluster: &Cluster) -> Infallible {
     let third = LIVING_TTL / 3;
     let mut beats = tokio::time::interval(third);
@@ -118,7 +121,8 @@ async fn live(cluster: &Cluster) -> Infallible {
     }
 }
 
-/// Ends only with an error. An instance that was removed between two looks would come back with another rev.
+/// Polls all nodes forever, and fails if the live instance is missing or has changed. An instance that was removed and
+/// registered again between two polls has a different rev.
 async fn watch(cluster: &Cluster, registered: &Answer) -> Result<()> {
     let (instance, position) = (registered.json()?, registered.position()?);
     loop {
@@ -140,7 +144,7 @@ fn heartbeat(instance: &str, ttl: Duration) -> Call {
     Call::put(format!("{SERVICE}/{instance}"), &body)
 }
 
-/// What the node itself has, from this position on.
+/// Returns a local read of the service that waits for `position`.
 fn local(position: &str) -> Call {
     Call::get(format!("{SERVICE}?level=local")).min_position(position)
 }

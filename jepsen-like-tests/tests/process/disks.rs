@@ -1,5 +1,5 @@
-//! Disks that fill up: writes are refused before anything breaks, reads and deletions go on, and when
-//! there is room again writes come back by themselves.
+//! When disks fill up, writes are refused before anything breaks, while reads and deletions still work. Writes resume
+//! automatically when space is free again.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 
 use crate::SOON;
 
-/// The product's own low-water mark, 256 MiB, and room for some 150 MiB of messages above it.
+/// The default low-water mark of 256 MiB, plus space for about 150 MiB of messages.
 const DISK_BYTES: u64 = 448 << 20;
-/// A node that is nearly full makes what room it can every five seconds.
+/// How long writes must stay refused. A nearly full node tries to free space every five seconds.
 const NO_MORE_ROOM: Duration = Duration::from_secs(11);
 const ARGS: [&str; 2] = ["--log-bytes-max", "8388608"];
 
@@ -42,7 +42,7 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
     let problem = refused.json().unwrap();
     assert_eq!(problem["outcome"], "not_applied", "{refused}");
 
-    // Everywhere, for every write that needs room; reads go on, and no node has ended.
+    // Every node refuses writes that need space, but keeps running and serves reads.
     for id in cluster.ids() {
         let write = Call::post(messages("side"), &json!({ "text": "one more" }));
         let refused = cluster.expect(id, write, 507).await.unwrap();
@@ -52,7 +52,7 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
         cluster.expect(id, Call::get("/readyz"), 200).await.unwrap();
     }
     // Either the leader's own disk is low, or those of a majority are.
-    eventually("the metric says so", SOON, async || {
+    eventually("the metric shows low disks", SOON, async || {
         let leader = cluster.leader().await.map_err(|error| error.to_string())?;
         let mut low = Vec::new();
         for id in cluster.ids() {
@@ -69,7 +69,7 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
     })
     .await
     .unwrap();
-    // A crash does not make it worse.
+    // A node can restart after a crash while its disk is nearly full.
     let victim = cluster.others(cluster.leader().await.unwrap())[0];
     cluster.kill(victim).await.unwrap();
     cluster.restart(victim).unwrap();
@@ -95,8 +95,8 @@ async fn a_full_disk_refuses_writes_until_a_deletion_makes_room() {
     assert!(verdict.refused > 0, "the load was never refused: {verdict}");
 }
 
-/// Fills the room until writes stay refused, and answers with the refusal. The nodes make room by themselves
-/// first: they take a snapshot and cut their logs.
+/// Writes to the room until writes stay refused, and returns the refusal. The first refusals are temporary, because the
+/// nodes free space by taking a snapshot and purging their logs.
 async fn fill_until_refused(cluster: &Cluster) -> Answer {
     let filler = "x".repeat(60 << 10);
     let batch: Vec<Value> = (0..16).map(|_| json!({ "text": filler })).collect();
@@ -121,5 +121,5 @@ async fn fill_until_refused(cluster: &Cluster) -> Answer {
             return answer;
         }
     }
-    unreachable!("it either fails or goes on")
+    unreachable!("the loop is endless")
 }

@@ -1,4 +1,4 @@
-//! `quorate doctor` is silent on a healthy cluster, and names the mistakes that are made here on purpose.
+//! `quorate doctor` prints nothing for a healthy cluster, and reports each mistake that these tests make on purpose.
 
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
@@ -13,8 +13,8 @@ use crate::SOON;
 
 const TOKEN: &str = "the-root-token-of-the-doctors-test";
 
-/// Starts each node after the shell commands in `FOLDER/ID`, if that file exists. It needs a limit of open files that the
-/// machine may not give, so the doctor's finding about that limit is ignored where a test does not cause it.
+/// Writes a wrapper for the binary that runs the shell commands in `FOLDER/ID`, if that file exists, before it starts
+/// node ID.
 fn wrapper(folder: &Path) -> std::path::PathBuf {
     let (path, binary) = (folder.join("quorate"), built_binary().unwrap());
     let script = format!(
@@ -33,7 +33,8 @@ async fn doctor(cluster: &Cluster, args: &[&str]) -> Output {
     cli::run(cluster.bare_cli(&args), SOON).await.unwrap()
 }
 
-/// Waits until the doctor finds exactly these, each as `KIND` or `KIND NODE`.
+/// Waits until the doctor reports exactly these findings, each given as `KIND` or `KIND NODE`. Ignores an unexpected
+/// `open_files` finding, because the machine's limit of open files may really be too low.
 async fn expect_findings(cluster: &Cluster, expected: &[&str]) {
     let expected: BTreeSet<String> = expected.iter().map(|finding| (*finding).to_owned()).collect();
     eventually("the doctor finds what is wrong", SOON, async || {
@@ -124,7 +125,7 @@ async fn the_doctor_finds_refused_certificates_and_tls_settings_that_differ() {
         "{said}"
     );
 
-    // Node 2 is given a certificate for another host. It keeps the old one, or the doctor could not ask it.
+    // Node 2 gets a certificate for the wrong host. It must keep using the old one, or the doctor could not reach it.
     let certs = cluster.folder().join("certs");
     let cert = async |words: &[&str]| {
         let command = cluster.bare_cli(&[&["cert", "--dir", certs.to_str().unwrap()], words].concat());

@@ -1,5 +1,6 @@
-//! Messages in motion while the leader dies: a stream tells of each edit and redaction once, wherever it is cut
-//! and resumed, an edit that is repeated under its key is answered alike, and all nodes end with the same texts.
+//! Edits and redactions while the leader dies. A stream delivers each change once, wherever it is interrupted and
+//! resumed. An edit that is repeated with its idempotency key gets the same response, and all nodes end with the same
+//! texts.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -15,10 +16,10 @@ use serde_json::{Value, json};
 use crate::{CLUSTER_VERSION, SOON};
 
 const STREAM: &str = "/v1/rooms/hall/stream";
-/// The writer edits messages from 1 on in turn; of the last ones he redacts one now and then.
+/// The writer edits these messages in turn, and occasionally redacts one from `REDACTED_FROM` on.
 const MESSAGES: u64 = 40;
 const REDACTED_FROM: u64 = 33;
-/// Nobody but the test itself edits this one.
+/// The seq of a message that the writer does not touch. The test edits it once and replays that edit.
 const KEYED: u64 = MESSAGES + 1;
 
 fn message(seq: u64) -> String {
@@ -31,7 +32,8 @@ fn edit(seq: u64, text: &str, key: &str) -> Call {
         .key(key)
 }
 
-/// Asks one node after the other until the change is answered with `status`: under its key it is made once.
+/// Sends the call to each node in turn until it gets `status`. The call needs an idempotency key to be applied only
+/// once.
 pub(crate) async fn until_done(cluster: &Cluster, call: &Call, status: u16) -> Answer {
     let (nodes, turn) = (cluster.ids(), AtomicUsize::new(0));
     eventually("the change is acknowledged", SOON, async || {
@@ -46,12 +48,12 @@ pub(crate) async fn until_done(cluster: &Cluster, call: &Call, status: u16) -> A
     .unwrap()
 }
 
-/// What was acknowledged, in order. The rev of a redaction is read afterwards: 204 has no body.
+/// The acknowledged changes, in order. The rev of a redaction is read later, because a 204 response has no body.
 #[derive(Debug, Default)]
 struct Written {
     /// `edit` or `redact`, the seq, and the rev of an edit.
     changes: Vec<(&'static str, u64, Option<u64>)>,
-    /// Every text of a message, by its rev.
+    /// The rev and text of every edit, by seq.
     texts: BTreeMap<u64, Vec<(u64, String)>>,
 }
 
@@ -65,7 +67,8 @@ impl Written {
     }
 }
 
-/// One change after the other until it is told to stop, so that the answer to a repeated one is that to the first.
+/// Makes changes until `stop` is set. They are sequential, so that a retried change gets the same response as its first
+/// attempt.
 async fn write(cluster: &Cluster, mut written: Written, stop: &AtomicBool, done: &AtomicUsize) -> Written {
     let mut redacted = REDACTED_FROM;
     for n in 0_u64.. {
@@ -88,7 +91,7 @@ async fn write(cluster: &Cluster, mut written: Written, stop: &AtomicBool, done:
     written
 }
 
-/// The last place in the stream and everything delivered so far.
+/// The last event id and all events delivered so far.
 #[derive(Default)]
 struct Reader {
     last_id: Option<String>,
@@ -96,8 +99,8 @@ struct Reader {
 }
 
 impl Reader {
-    /// Reads at most `count` events from the node, bookmarks aside, then hangs up. Ends early when the stream
-    /// ends, and when the node is not there.
+    /// Reads up to `count` events from the node, not counting bookmarks, and disconnects. Returns early if the stream
+    /// ends or the node is unavailable.
     async fn read(&mut self, cluster: &Cluster, node: u64, count: usize) {
         let call = match &self.last_id {
             Some(id) => Call::get(STREAM).header("Last-Event-ID", id),
@@ -135,7 +138,7 @@ async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
     let mut written = Written::default();
     written.edited(KEYED, "edited under a key", &answered);
 
-    // First come the messages, all of them; then what becomes of them, from the edit above on.
+    // The stream delivers all messages first, and then their changes, starting with the edit above.
     let mut reader = Reader::default();
     reader.read(&cluster, 1, KEYED as usize).await;
     let (stop, done) = (AtomicBool::new(false), AtomicUsize::new(0));
@@ -151,7 +154,7 @@ async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
                 reader.read(&cluster, node, cuts[turn % cuts.len()]).await;
             }
         }
-        // Whoever did not hear of his edit asks again, at any node, and is told what he would have been told.
+        // A client that missed the response can retry the edit at any node and gets the original response.
         for node in cluster.others(leader) {
             let again = cluster.expect(node, keyed.clone(), 200).await.unwrap();
             let replayed = again.header("Idempotency-Replayed");
@@ -174,7 +177,7 @@ async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
     cluster.restart(leader).unwrap();
     cluster.wait_all_ready().await.unwrap();
 
-    // The rest from the node that was dead.
+    // Read the remaining events from the restarted node.
     let total = KEYED as usize + written.changes.len();
     let missing = total.saturating_sub(reader.delivered.len());
     reader.read(&cluster, leader, missing).await;
@@ -182,7 +185,8 @@ async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
     cluster.verify().await.unwrap();
 }
 
-/// What was delivered is what was acknowledged, each once and in order, and leads to what every node shows.
+/// Checks that each acknowledged change was delivered once and in order, and that applying the events gives the texts
+/// that every node shows.
 async fn judge(cluster: &Cluster, delivered: &[Event], written: &Written) {
     let stored = stored(cluster).await;
     let (sent, moved) = delivered.split_at(KEYED as usize);
@@ -211,7 +215,7 @@ async fn judge(cluster: &Cluster, delivered: &[Event], written: &Written) {
     assert_eq!(told, expected);
     assert!(told.iter().any(|(name, ..)| *name == "redact"), "some were redacted");
 
-    // An edit comes with its text or a later one, or with none if the message was redacted by then.
+    // An edit event carries its own text or a later one. It has no text if the message was redacted before delivery.
     let mut texts: BTreeMap<u64, Value> = sent
         .iter()
         .map(|event| (seq_of(event), event.data["text"].clone()))
@@ -229,7 +233,7 @@ async fn judge(cluster: &Cluster, delivered: &[Event], written: &Written) {
     }
     let shown: Vec<&Value> = texts.values().collect();
     let now: Vec<&Value> = stored.iter().map(|message| &message["text"]).collect();
-    assert_eq!(shown, now, "whoever follows the stream has what is stored");
+    assert_eq!(shown, now, "the stream's events must add up to the stored texts");
 
     for (seq, said) in &written.texts {
         let mut found = revisions(cluster, *seq).await;
@@ -250,7 +254,7 @@ fn seq_of(event: &Event) -> u64 {
         .unwrap_or_else(|| panic!("no seq: {event:?}"))
 }
 
-/// The room's messages, the same on every node.
+/// Returns the room's messages, and checks that they are the same on every node.
 async fn stored(cluster: &Cluster) -> Vec<Value> {
     let mut rooms: Vec<Vec<Value>> = Vec::new();
     for node in cluster.ids() {
@@ -262,7 +266,7 @@ async fn stored(cluster: &Cluster) -> Vec<Value> {
     rooms.swap_remove(0)
 }
 
-/// Every earlier text, collected in pages from one node after the other.
+/// Returns all earlier texts of a message. Each page is read from the next node.
 async fn revisions(cluster: &Cluster, seq: u64) -> Vec<String> {
     let (mut texts, mut cursor) = (Vec::new(), String::new());
     for node in cluster.ids().into_iter().cycle() {

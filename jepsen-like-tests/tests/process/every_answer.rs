@@ -1,4 +1,5 @@
-//! Any node serves any request, and every answer says who gave it and what it reflects.
+//! Any node serves any request, and every response has headers that name the node, the leader, the term and the
+//! position.
 
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Answer, Call};
@@ -30,7 +31,7 @@ async fn a_write_on_any_node_is_forwarded_or_redirected() {
         every_header(&redirected, follower, leader);
         cluster.expect(leader, call.at(rest), 201).await.unwrap();
     }
-    // The leader has nobody to redirect to.
+    // The leader does not redirect.
     cluster
         .expect(leader, Call::post(&path, &json!({ "text": "here" })), 201)
         .await
@@ -114,7 +115,7 @@ async fn every_kind_of_answer_carries_the_headers() {
             every_header(&answer, id, leader);
             assert_eq!(answer.header("X-Request-Id"), Some(request_id.as_str()), "{answer}");
         }
-        // A caller that names its request not at all gets a name for it.
+        // The node generates a unique request id if the caller sends none.
         let one = cluster.expect(id, Call::get("/livez"), 200).await.unwrap();
         let other = cluster.expect(id, Call::get("/livez"), 200).await.unwrap();
         assert_ne!(one.header("X-Request-Id"), other.header("X-Request-Id"));

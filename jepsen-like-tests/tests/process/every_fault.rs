@@ -1,5 +1,5 @@
-//! Every kind of fault is made, lasts a moment and is healed, while clients write and read; then all nodes
-//! are well, nothing is lost, and no node has ended that was not meant to.
+//! Injects and heals every kind of fault while clients write and read. Afterwards all nodes must be healthy, nothing
+//! may be lost, and no node may have exited unexpectedly.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,12 +15,12 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::{CLUSTER_VERSION, SOON};
 
-/// A fault lasts as long as it says, but here not longer than this.
+/// The maximum duration of a fault when faults run one after the other.
 const LASTS_MAX: Duration = Duration::from_millis(1500);
-/// Until another fault has been healed that is in the way of one.
+/// How long to wait for a fault to become possible. An earlier fault may have to heal first.
 const POSSIBLE_WITHIN: Duration = Duration::from_secs(90);
 const SEED: u64 = 5;
-/// Kinds that need nothing of the machine: these are never skipped.
+/// The kinds of faults that need no special support from the machine, and so must never be skipped.
 const NEED_NOTHING: [&str; 10] = [
     "kill",
     "kill-all",
@@ -33,10 +33,10 @@ const NEED_NOTHING: [&str; 10] = [
     "snapshot",
     "transfer",
 ];
-/// Faults that are made where they overlap, and until when: many times what a machine with nothing else to do takes.
+/// The number of faults in the overlap test, and its time limit, which is many times what an idle machine needs.
 const OVERLAPPING: usize = 30;
 const OVERLAPPING_WITHIN: Duration = Duration::from_secs(240);
-/// How many of them are on at the same time at most.
+/// The maximum number of simultaneous faults.
 const AT_ONCE: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -69,12 +69,12 @@ fn faults_overlap_on_machines_of_their_own() {
     });
 }
 
-/// A test that starts itself again must not have threads before.
+/// Creates the runtime explicitly, because a test must not start threads before it re-executes itself.
 fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Runtime::new().unwrap()
 }
 
-/// All that can be made here; the others are told.
+/// Returns the faults that this machine permits, and prints why the others are skipped.
 fn permitted(cluster: &Cluster) -> Vec<Box<dyn Fault>> {
     let mut all = nemesis::all();
     all.retain(|fault| {
@@ -92,7 +92,7 @@ fn permitted(cluster: &Cluster) -> Vec<Box<dyn Fault>> {
     all
 }
 
-/// Every kind that is permitted here.
+/// Injects and heals each permitted kind of fault in turn.
 async fn one_after_the_other(cluster: Arc<Cluster>) {
     let (chat, load) = begin(&cluster).await;
     let nodes = cluster.ids().len();
@@ -168,7 +168,7 @@ async fn end(cluster: &Arc<Cluster>, chat: &Arc<Chat>, load: Load, nodes: usize,
     let healing = Instant::now();
     nemesis::heal_all(cluster).await.unwrap();
     println!("everything healed in {:?}", healing.elapsed());
-    assert_eq!(cluster.ids().len(), nodes, "as many as before: {:?}", cluster.ids());
+    assert_eq!(cluster.ids().len(), nodes, "the number of nodes has changed: {:?}", cluster.ids());
     chat.wait_acknowledged(20, SOON).await.unwrap();
     load.stop().await.unwrap();
     let ends = nemesis::unexpected_ends(cluster);

@@ -1,5 +1,5 @@
-//! Writes of every kind, each sent several times over different nodes under one idempotency key while leaders
-//! are killed: each is applied once, and every copy gets the same answer.
+//! Sends every kind of write several times, to different nodes and with the same idempotency key, while leaders are
+//! killed. Each write must be applied once, and every copy must get the same response.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,11 +16,11 @@ use serde_json::{Value, json};
 
 use crate::SOON;
 
-/// How many writes, unless `QUORATE_TEST_WRITES` says otherwise.
+/// The number of writes, unless `QUORATE_TEST_WRITES` overrides it.
 const WRITES: u64 = 2000;
-/// Each works in rooms, users and locks of its own, so that what a write is answered is known.
+/// Each client uses its own rooms, users and locks, so that the response to each write is predictable.
 const CLIENTS: u64 = 8;
-/// A copy whose outcome is unknown is sent again, to the next node, until this is over.
+/// How long a copy with an unknown outcome is retried, each time at the next node.
 const COPY_WITHIN: Duration = Duration::from_secs(60);
 const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 const KILLS: usize = 3;
@@ -44,14 +44,14 @@ async fn each_of_many_copies_is_one_write() {
     });
     let clients: Vec<_> = clients.collect();
 
-    // The kills are spread over the work.
+    // Spread the kills evenly over the writes.
     for kill in 1..=KILLS {
         let upto = writes * kill as u64 / (KILLS as u64 + 1);
         let reached = async || match done.load(Ordering::Relaxed) {
             done if done >= upto => Ok(()),
             done => Err(format!("{done} of {upto} writes")),
         };
-        eventually("the work goes on", COPY_WITHIN * 4, reached).await.unwrap();
+        eventually("the writes progress", COPY_WITHIN * 4, reached).await.unwrap();
         let leader = cluster.leader().await.unwrap();
         cluster.kill(leader).await.unwrap();
         cluster.leader_after(leader).await.unwrap();
@@ -89,7 +89,7 @@ async fn each_of_many_copies_is_one_write() {
     }
 }
 
-/// The store's revision, which counts the changes.
+/// Returns the store's revision, which counts the changes.
 async fn revision(cluster: &Cluster) -> Result<u64> {
     let read = async || -> Result<u64> {
         let answer = cluster.expect(1, Call::get("/v1/users"), 200).await?;
@@ -103,11 +103,11 @@ async fn revision(cluster: &Cluster) -> Result<u64> {
 #[derive(Debug, Default)]
 struct Tally {
     writes: u64,
-    /// Of them so many have changed something.
+    /// The writes that changed something.
     changes: u64,
     copies: u64,
     replayed: u64,
-    /// Attempts whose outcome was unknown, or that met a node that could not serve.
+    /// Attempts whose outcome was unknown, or whose node was unavailable.
     unknown: u64,
 }
 
@@ -131,7 +131,7 @@ struct Client {
 }
 
 impl Client {
-    /// Rounds of writes of all kinds, in which each write builds on those before it.
+    /// Runs rounds of writes of all kinds. Within a round, each write depends on the earlier ones.
     async fn write(mut self, writes: u64) -> Result<Tally> {
         let mut round = 0;
         while self.written < writes {
@@ -225,7 +225,7 @@ impl Client {
         self.copies(call, status).await.map(drop)
     }
 
-    /// Sends the write two to five times at once, to different nodes, and compares the answers.
+    /// Sends two to five copies of the write concurrently to different nodes, and compares the responses.
     async fn copies(&mut self, call: Call, status: u16) -> Result<Value> {
         let what = format!("{} {}", call.method, call.path);
         let call = call
@@ -245,7 +245,7 @@ impl Client {
         let mut bodies = Vec::new();
         let mut fresh = 0;
         for answer in &answers {
-            ensure!(answer.status == status, "{what} is to be {status}: {shown:#?}");
+            ensure!(answer.status == status, "{what} must get {status}: {shown:#?}");
             match answer.header("Idempotency-Replayed") {
                 Some("true") => self.tally.replayed += 1,
                 Some(other) => bail!("Idempotency-Replayed: {other}"),
@@ -257,7 +257,7 @@ impl Client {
             bodies.iter().all(|body| *body == bodies[0]),
             "the copies of {what} differ: {shown:#?}"
         );
-        // None, if the one that was applied was not answered.
+        // `fresh` is 0 if the response to the applied copy was lost.
         ensure!(fresh <= 1, "{what} was applied {fresh} times: {shown:#?}");
         self.tally.writes += 1;
         self.tally.copies += count;
@@ -275,7 +275,7 @@ impl Client {
     }
 }
 
-/// Repeats one copy until its outcome is known, from node to node. Also says how often it was not.
+/// Retries one copy at each node in turn until its outcome is known. Returns the response and the number of retries.
 async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Answer, u64)> {
     let until = Instant::now() + COPY_WITHIN;
     let mut unknown = 0;
@@ -292,7 +292,8 @@ async fn settle(cluster: &Cluster, call: Call, first: u64) -> Result<(Answer, u6
     }
 }
 
-/// All of an answer's body that is the same for all copies: not which request it was, nor how much time is left.
+/// Returns the response body without the fields that may differ between copies, such as the request id and the time
+/// left.
 fn comparable(answer: &Answer) -> Result<Value> {
     if answer.body.is_empty() {
         return Ok(Value::Null);

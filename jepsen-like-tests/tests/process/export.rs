@@ -1,5 +1,5 @@
-//! What export writes, import jsonl reads back: the same messages under the same seqs, in another
-//! room and in another cluster, also when the leader dies on the way.
+//! `import jsonl` reads the output of `export` back as the same messages with the same seqs. This works in another
+//! room, in another cluster, and when the leader dies during the import.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use crate::SOON;
 use crate::sample_logs::logs;
 
-/// One export or import of a log, a fail-over among it.
+/// The time limit for one export or import, including a failover.
 const RUN_TIMEOUT: Duration = Duration::from_secs(120);
 
 async fn quorate(cluster: &Cluster, args: &[&str]) -> Output {
@@ -27,7 +27,7 @@ fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
-/// The messages of an export, without what the store gives anew.
+/// Returns the messages of an export, without the fields that the store assigns anew on import.
 fn content(path: &Path) -> Vec<Value> {
     let lines = std::fs::read_to_string(path).unwrap();
     let mut messages: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
@@ -35,9 +35,9 @@ fn content(path: &Path) -> Vec<Value> {
         let message = message.as_object_mut().unwrap();
         message.remove("room").unwrap();
         message.remove("rev").unwrap();
-        // In another cluster the sender is another user of the same name.
+        // In another cluster, the user of the same name has a different id.
         message.remove("sender_id").unwrap();
-        // What is brought in counts for nobody as unread.
+        // Imported messages do not count as unread.
         message.remove("count");
     }
     messages
@@ -54,7 +54,7 @@ async fn an_export_is_read_back_to_the_same_messages() {
     let cluster = Cluster::options().start().await.unwrap();
     let log = logs(cluster.folder()).swap_remove(0);
     quorate(&cluster, &["import", "irc", text(&log), "--room", "original"]).await;
-    // What no log has.
+    // Add messages with features that IRC logs lack.
     for body in [
         json!({"text": "", "kind": "notice"}),
         json!({"text": "a\u{0}b\n", "client_id": "mine", "reply_to": 3, "attributes": {"a": [1.5, {"b": null}]}}),
@@ -71,7 +71,7 @@ async fn an_export_is_read_back_to_the_same_messages() {
     let part: Vec<&str> = whole.lines().skip(7).take(3).collect();
     assert_eq!(printed.stdout.lines().collect::<Vec<_>>(), part);
 
-    // The leader dies while it is read back.
+    // Kill the leader during the import.
     let leader = cluster.leader().await.unwrap();
     let args = ["import", "jsonl", text(&first), "--room", "copy", "--batch-lines", "20"];
     let import = cluster.cli(&args).spawn().unwrap();
@@ -93,7 +93,7 @@ async fn an_export_is_read_back_to_the_same_messages() {
     cluster.restart(leader).unwrap();
     assert_same(&given, &content(&export(&cluster, "copy").await));
 
-    // Once more, and once more from a room that is cut off in the middle of the file.
+    // Repeating the import changes nothing, and importing the whole file completes a half-imported room.
     quorate(&cluster, &["import", "jsonl", text(&first), "--room", "copy"]).await;
     assert_same(&given, &content(&export(&cluster, "copy").await));
     let half = cluster.folder().join("half").join("original.jsonl");
@@ -105,7 +105,7 @@ async fn an_export_is_read_back_to_the_same_messages() {
     }
     assert_same(&given, &content(&export(&cluster, "resumed").await));
 
-    // A line that is no message: nothing is imported, not even the lines before it.
+    // If one line is invalid, nothing is imported, not even the lines before it.
     let bad = cluster.folder().join("bad.jsonl");
     std::fs::write(&bad, format!("{}\n{{\"seq\": 2}}\n", whole.lines().next().unwrap())).unwrap();
     let refused = cli::run(
@@ -167,7 +167,7 @@ async fn everything_about_one_user_is_exported_and_read_back() {
     let names: Vec<_> = files.iter().map(|file| file.file_name().unwrap()).collect();
     assert_eq!(names, ["a:b.jsonl", "left.jsonl", "tea.jsonl"]);
 
-    // In another room, the seqs are others.
+    // Ignore the seqs, because the copy holds only this user's messages and numbers them anew.
     let said = |path: &Path| {
         let mut messages = content(path);
         messages.iter_mut().for_each(|message| drop(message["seq"].take()));

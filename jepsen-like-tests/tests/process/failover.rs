@@ -1,5 +1,5 @@
-//! What replaces a leader, by the nodes' own count: its process gone, its hand-over, or its silence. Where the
-//! election time-out must have no part in it, it is longer than the test.
+//! Checks by the nodes' metrics why a leader was replaced: its process died, it handed over, or it timed out. Tests
+//! that must not depend on the election time-out set it longer than they run.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use quorate_torture::workload::Chat;
 use crate::SOON;
 
 const RESETS: u32 = 200;
-/// Between two resets: the nodes dial each other again within it.
+/// The time between two resets, long enough for the nodes to reconnect.
 const RESET_EVERY: Duration = Duration::from_millis(10);
 
-/// A cluster in which no election time-out ends while a test runs.
+/// Starts a cluster whose election time-out is longer than a test.
 async fn patient(links: bool) -> Arc<Cluster> {
     patient_of(Cluster::options(), links).await
 }
@@ -35,7 +35,7 @@ async fn patient_of(options: Options, links: bool) -> Arc<Cluster> {
     Arc::new(options.start().await.unwrap())
 }
 
-/// Elections that these nodes have won since they were started, by this cause.
+/// Returns how many elections with this cause the nodes have won since they started.
 async fn won(cluster: &Cluster, nodes: &[u64], cause: &str) -> f64 {
     let mut sum = 0.0;
     for node in nodes {
@@ -50,7 +50,7 @@ async fn term(cluster: &Cluster, node: u64) -> u64 {
     answer.header("X-Quorate-Term").unwrap().parse().unwrap()
 }
 
-/// Waits until the node has all that was written; the next leader may need it.
+/// Waits until the node has applied the leader's whole log, because the next leader may need this node.
 async fn catches_up(cluster: &Cluster, node: u64) {
     let leader = cluster.leader().await.unwrap();
     let goal = cluster.metric(leader, "quorate_raft_last_log_index").await.unwrap();
@@ -86,7 +86,7 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
         chat.history.fault("kill", Some(old));
         cluster.kill(old).await.unwrap();
         if round == 2 {
-            // Back before anybody may have found nobody there.
+            // Restart at once, possibly before any peer has found the port closed.
             cluster.restart(old).unwrap();
         }
         let new = cluster.leader_after(old).await.unwrap();
@@ -160,7 +160,7 @@ async fn resets_of_the_leaders_connections_elect_nobody() {
     chat.judge().await.unwrap();
 }
 
-/// Its sockets are open, and its kernel takes new connections: only its silence tells.
+/// A paused leader's sockets stay open and its kernel accepts new connections, so only a time-out can detect it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_paused_leader_is_replaced_by_the_time_out() {
     let cluster = Arc::new(Cluster::options().start().await.unwrap());

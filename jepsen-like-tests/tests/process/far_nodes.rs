@@ -1,4 +1,4 @@
-//! Nodes that are far apart, and their timers.
+//! Raft timers for nodes with a long round-trip time between them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use quorate_torture::workload::Chat;
 use crate::SOON;
 
 const ROUND_TRIP: Duration = Duration::from_millis(60);
-/// With timers that do not fit there would be several leaders within it. One change is what a machine may cause that
-/// stands still for half a second.
+/// How long the idle cluster is observed. Unsuitable timers would cause several elections in this time. The test
+/// tolerates one, because the machine may stall for half a second.
 const QUIET: Duration = Duration::from_secs(6);
 
 async fn term(cluster: &Cluster) -> u64 {
@@ -29,14 +29,14 @@ async fn with_timers_that_fit_the_leader_stays() {
     let before = term(&cluster).await;
     tokio::time::sleep(QUIET).await;
     let quiet = term(&cluster).await;
-    assert!(quiet <= before + 1, "from term {before} to {quiet}, and nobody wrote");
+    assert!(quiet <= before + 1, "from term {before} to {quiet} while idle");
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::everywhere(&chat, 4, 2);
     chat.wait_acknowledged(100, SOON).await.unwrap();
     load.stop().await.unwrap();
     chat.judge().await.unwrap();
     let busy = term(&cluster).await;
-    assert!(busy <= before + 1, "from term {before} to {busy}, while some wrote");
+    assert!(busy <= before + 1, "from term {before} to {busy} under load");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -50,7 +50,7 @@ async fn a_node_says_which_timers_would_fit() {
             .map(|id| cluster.node(id).process().log_since(0));
         match logs.collect::<String>().contains("--round-trip-ms ") {
             true => Ok(()),
-            false => Err("no word of it".to_owned()),
+            false => Err("no warning yet".to_owned()),
         }
     })
     .await

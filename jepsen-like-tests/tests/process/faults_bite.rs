@@ -1,4 +1,4 @@
-//! Each fault does to real nodes what its name says: without that, surviving it proves nothing.
+//! Checks that each fault really affects the nodes as its name says. Otherwise surviving the fault would prove nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::SOON;
 
-/// A node that does not answer within this time is not going to: it takes milliseconds otherwise.
+/// A node that has not responded within this time counts as unreachable. A response normally takes milliseconds.
 const SILENT: Duration = Duration::from_millis(1500);
 
 #[test]
@@ -47,7 +47,7 @@ async fn clients_do_not_reach_a_node_that_is_cut_off_from_them(cluster: &Cluster
     let leader = cluster.leader().await.unwrap();
     cluster.cut_clients(leader).unwrap();
     assert!(!answers(cluster, leader).await);
-    // Its peers hear it as before.
+    // Its peers can still reach it.
     assert!(leads_for_others(cluster, leader).await);
     cluster.mend_clients(leader).unwrap();
     eventually("it answers again", SOON, async || {
@@ -65,7 +65,7 @@ async fn answers(cluster: &Cluster, id: u64) -> bool {
     asked.is_ok_and(|answer| answer.is_ok())
 }
 
-/// Whether the others still follow it.
+/// Returns whether a peer still sees this node as the leader.
 async fn leads_for_others(cluster: &Cluster, leader: u64) -> bool {
     let members = cluster.membership(cluster.others(leader)[0]).await.unwrap();
     members["leader"] == leader
@@ -81,7 +81,7 @@ async fn a_slow_network_is_slow(cluster: &Cluster) {
         };
         cluster.network().set_weather(leader, other, weather);
     }
-    // Nothing is committed before a follower has heard of it.
+    // A commit needs a follower to receive the entry, so it takes at least the delay.
     let room = cluster.create_room(leader, "slow").await.unwrap();
     assert!(room.took >= delay, "{room}");
     cluster.network().clear_up();
@@ -133,13 +133,13 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
     cluster.fill_disk(leader, 64 << 20).unwrap();
     let write = || Call::post(messages("hall"), &json!({ "text": "no room" }));
     let patience = Patience::new("writes are refused", SOON);
-    // Whoever judges the room does not count these: nobody else writes such texts.
+    // Wait for the metric before writing, because the room's checker does not expect this message.
     while !cluster
         .metric(leader, "quorate_disk_low")
         .await
         .is_ok_and(|low| low == 1.0)
     {
-        patience.again("the disk is not low").await.unwrap();
+        patience.again("the disk is not low yet").await.unwrap();
     }
     let refused = cluster.send(leader, write()).await.unwrap();
     assert_eq!(
@@ -153,7 +153,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
         .await
         .is_ok_and(|low| low == 0.0)
     {
-        patience.again("there is no room").await.unwrap();
+        patience.again("the disk is still low").await.unwrap();
     }
 }
 
@@ -182,12 +182,12 @@ async fn a_clock_that_jumps_is_seen_by_the_node_and_expires_nothing() {
     let token = taken.json().unwrap()["token"].clone();
     let leader = cluster.leader().await.unwrap();
     let before = cluster.create_room(leader, "before").await.unwrap().json().unwrap();
-    // All of them, because a leader stamps the time on which most nodes agree.
+    // Set all clocks, because a leader uses the time on which most nodes agree.
     for id in cluster.ids() {
         cluster.set_clock(id, 26 * 3600).unwrap();
     }
-    eventually("the leader has heard of the other clocks", SOON, async || {
-        // Asking for the cluster makes the node ask its peers.
+    eventually("the leader knows the other clocks", SOON, async || {
+        // This request makes the node poll its peers.
         cluster.membership(leader).await?;
         let sent = cluster.wait_writable(leader, "before").await;
         let room = cluster

@@ -1,4 +1,5 @@
-//! One feed of all rooms goes from node to node while the leader dies: folded, it is what the rooms say.
+//! A user's feed is resumed on one node after another while the leader dies. It must deliver exactly the messages of
+//! the rooms.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,13 +18,13 @@ const ROOMS: [&str; 2] = ["hall", "yard"];
 
 struct Reader {
     position: String,
-    /// By room and seq.
+    /// The received texts, by room and seq.
     heard: BTreeMap<(String, u64), String>,
 }
 
 impl Reader {
-    /// Reads at most `count` messages from the node, then hangs up. Ends early when the feed ends, and while the node
-    /// cannot give one.
+    /// Reads up to `count` messages from the node and disconnects. Returns early if the feed ends or the node responds
+    /// with 503.
     async fn read(&mut self, cluster: &Cluster, node: u64, count: usize) -> Result<()> {
         let call = Call::get("/v1/stream").as_user("ann");
         let call = call.header("Last-Event-ID", self.position.as_str());
@@ -39,13 +40,13 @@ impl Reader {
                 return Ok(());
             };
             if event.name == "message" {
-                let word = |name: &str| event.data[name].as_str().map(str::to_owned).context("a word");
+                let word = |name: &str| event.data[name].as_str().map(str::to_owned).context("not a string");
                 let seq = event.data["seq"].as_u64().context("a seq")?;
                 let (room, text) = (word("room")?, word("text")?);
                 let before = self.heard.insert((room, seq), text.clone());
                 ensure!(
                     before.is_none_or(|before| before == text),
-                    "it said something else before"
+                    "the same seq was delivered with a different text"
                 );
                 wanted -= 1;
             }
@@ -64,7 +65,7 @@ async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
         let join = Call::new(reqwest::Method::PUT, format!("/v1/rooms/{room}/members/ann"));
         cluster.expect(1, join.json(&json!({})), 201).await.unwrap();
     }
-    // Waits until all nodes know that all can: reads of a new cluster are refused before.
+    // This write waits for the version upgrade. Before that, a new cluster refuses the reads below.
     let kept = Call::new(reqwest::Method::PUT, "/v1/me/data/theme").as_user("ann");
     cluster
         .expect(1, kept.json(&json!({ "value": "dark" })), 204)
@@ -102,7 +103,7 @@ async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
     cluster.wait_all_ready().await.unwrap();
     chat.judge().await.unwrap();
 
-    // The rest, from the node that was dead.
+    // Read the remaining messages from the restarted node.
     let now = cluster.expect(killed, Call::get("/v1/rooms"), 200).await.unwrap();
     let position = now.position().unwrap();
     let mut said = BTreeMap::new();

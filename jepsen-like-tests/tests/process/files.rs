@@ -1,5 +1,5 @@
-//! The bytes of files lie beside the log: they reach a majority before the answer, and outlive damage, the replacement of
-//! all nodes, and the loss of the cluster.
+//! Uploaded files are stored outside the Raft log. They reach a majority before the upload is acknowledged, and they
+//! survive damage, the replacement of all nodes, and the loss of the cluster.
 
 use std::fs;
 use std::os::unix::fs::FileExt;
@@ -50,11 +50,11 @@ impl File {
     async fn assert_served(&self, cluster: &Cluster) {
         for node in cluster.ids() {
             let answer = cluster.expect(node, download(&self.id), 200).await.unwrap();
-            assert!(answer.body == self.bytes, "node {node} gives other bytes");
+            assert!(answer.body == self.bytes, "node {node} returns wrong bytes");
         }
     }
 
-    /// While the nodes are down, or they would fetch it from each other.
+    /// Deletes all copies of the file. The nodes are stopped meanwhile, or they would fetch it from each other.
     async fn lose(&self, cluster: &Cluster) {
         self.wait_everywhere(cluster).await;
         cluster.kill_together(&cluster.ids()).await.unwrap();
@@ -72,7 +72,8 @@ async fn start() -> Cluster {
     cluster
 }
 
-/// The node cannot store these bytes while the returned file is there; its log works as ever.
+/// Creates a file where the node needs a directory for these bytes, and returns its path. Until it is removed, the node
+/// cannot store the bytes, but its log still works.
 fn obstruct(cluster: &Cluster, node: u64, bytes: &[u8]) -> PathBuf {
     let path = uploads::path(cluster.node(node).data(), bytes);
     let shelf = path.parent().unwrap();
@@ -86,7 +87,7 @@ async fn wait_missing(cluster: &Cluster, node: u64, files: f64) {
         Ok(missing) if missing == files => Ok(()),
         other => Err(format!("{other:?}")),
     };
-    eventually("the node counts what it lacks", SOON, counted)
+    eventually("the node counts its missing files", SOON, counted)
         .await
         .unwrap();
 }
@@ -127,7 +128,7 @@ async fn damage_is_never_served_and_is_repaired_without_a_reader() {
     file.assert_served(&cluster).await;
     file.wait_everywhere(&cluster).await;
 
-    // Every copy, each in another block.
+    // Damage every copy, each in a different block.
     cluster.kill_together(&cluster.ids()).await.unwrap();
     for node in cluster.ids() {
         let copy = fs::File::options().write(true).open(file.path(&cluster, node));
@@ -145,7 +146,7 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
     lost.lose(&cluster).await;
     cluster.expect(2, download(&lost.id), 503).await.unwrap();
     let mut files = Vec::new();
-    // More than a node reads from its state at once.
+    // More files than a node reads from its state in one batch.
     for number in 0..300 {
         files.push(File::upload(&cluster, 1 + number % 3, &format!("note-{number}"), 2000).await);
     }
@@ -162,7 +163,7 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_come_back_from_a_backup_and_from_one_directory() {
     let old = start().await;
-    // The large one lies in two pieces of the backup.
+    // The large file spans two pieces of the backup.
     let large = File::upload(&old, 1, "large", 5_000_000).await;
     let lost = File::upload(&old, 2, "lost", 300_000).await;
     let small = File::upload(&old, 3, "small", 1).await;

@@ -1,5 +1,5 @@
-//! Queues that fill while nothing is committed: what does not fit is refused at once, and said to be
-//! refused; what was taken is decided later, once.
+//! The leader's queue fills while nothing can be committed. Writes that do not fit are refused at once as
+//! `not_applied`. Accepted writes are decided later, and applied at most once.
 
 use std::time::Duration;
 
@@ -12,12 +12,13 @@ use serde_json::json;
 
 use crate::SOON;
 
-/// The leader keeps 64 MiB of commands that wait or are on their way.
+/// Enough commands to exceed the 64 MiB that the leader allows for queued and uncommitted ones.
 const COMMANDS: usize = 24;
 const TEXTS: usize = 62;
 const TEXT_BYTES: usize = 60 << 10;
 const TIMEOUT: Duration = Duration::from_secs(2);
-/// A leader that knows that it is alone takes no write. It must not know that before it has read the first batch.
+/// Long election time-outs. A leader that knows it has lost its quorum accepts no writes, so it must not find out
+/// before it has read the first batch.
 const PATIENT: [&str; 4] = [
     "--election-timeout-min-ms",
     "5000",
@@ -64,12 +65,12 @@ async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
     println!("{refused} of {COMMANDS} batches were refused, {undecided} are undecided");
     assert!(refused > 0 && undecided > 0, "{refused} refused, {undecided} undecided");
 
-    // With a majority again each batch is taken once, those of unknown outcome by the keys of their messages.
+    // With the majority back, each batch is applied once. The client ids deduplicate those whose outcome was unknown.
     for call in calls {
         let call = call.timeout(Duration::from_secs(20));
         let via = cluster.leader().await.unwrap();
         eventually("the batch is taken", SOON, async || {
-            // What waited in the queue is still on its way.
+            // The queue may still be full of the earlier commands.
             match cluster.send(via, call.clone()).await {
                 Ok(answer) if answer.status == 201 => Ok(()),
                 Ok(answer) => Err(answer.to_string()),

@@ -1,4 +1,4 @@
-//! All nodes killed at once, as when the power fails: what was acknowledged was on disk.
+//! All nodes are killed at once, as in a power failure. Every acknowledged write must survive.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,7 @@ async fn all_nodes_killed_under_load_lose_nothing_acknowledged() {
     );
 }
 
-/// A sender that does not know whether its message was taken asks again after the restart.
+/// A sender that does not know whether its message was stored retries after the restart.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_repeated_send_after_a_full_restart_is_the_same_message() {
     let cluster = Cluster::options().start().await.unwrap();
@@ -63,8 +63,8 @@ async fn a_repeated_send_after_a_full_restart_is_the_same_message() {
     assert_eq!((page.len(), last_seq), (2, 2));
 }
 
-/// A node that is killed loses of its state what was not on disk yet, and gets it back from the log once a leader has
-/// said what of that was committed. Until then it must not answer.
+/// A killed node loses the part of its state that was not on disk yet. It replays that part from the log once a leader
+/// has told it the commit index. Until then it must not serve reads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_node_never_shows_less_than_it_has_shown() {
     const SENDS: u64 = 40;

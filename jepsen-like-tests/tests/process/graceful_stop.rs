@@ -1,4 +1,4 @@
-//! SIGTERM: the leader hands over, finishes what it has begun, and ends well.
+//! On SIGTERM the leader hands over, finishes its pending requests, and exits with 0.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -34,7 +34,7 @@ async fn a_terminated_leader_hands_over_and_exits_with_0() {
     assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
 }
 
-/// The last one has nobody to hand over to, and ends all the same.
+/// The last node cannot hand over to any peer, but must still exit cleanly.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn all_nodes_can_be_terminated_one_after_the_other_and_come_back() {
     let cluster = Cluster::options().start().await.unwrap();

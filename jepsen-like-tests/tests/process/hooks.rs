@@ -1,4 +1,5 @@
-//! The leader dies while a hook's receiver is failing: the next leader delivers the rest, in order and with the same ids.
+//! The leader dies while a hook's receiver is failing. The next leader delivers the rest, in order and with the same
+//! ids.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -24,7 +25,7 @@ const HOOK: &str = "/v1/hooks/crm";
 #[derive(Default)]
 struct Desk {
     is_failing: bool,
-    /// Each with whether it was accepted.
+    /// Each request, and whether it was accepted.
     requests: Vec<(Request<Bytes>, bool)>,
 }
 
@@ -61,7 +62,7 @@ async fn the_next_leader_takes_a_hook_over() {
     cluster.kill(old).await.unwrap();
     let killed = Instant::now();
     desk.lock().unwrap().is_failing = false;
-    // No write wakes the new leader.
+    // The new leader must resume delivery without a new write.
     wait_for(&desk, 5, true).await;
     println!("taken over and delivered after {:.0?}", killed.elapsed());
     send(&cluster, follower, 1).await;
@@ -85,7 +86,7 @@ async fn the_next_leader_takes_a_hook_over() {
     }
 }
 
-/// So many messages to each room.
+/// Sends `count` messages to each room.
 async fn send(cluster: &Cluster, node: u64, count: usize) {
     for room in ROOMS.repeat(count) {
         let call = Call::post(messages(room), &json!({ "text": "hello" }));
@@ -93,7 +94,7 @@ async fn send(cluster: &Cluster, node: u64, count: usize) {
     }
 }
 
-/// Until this seq of every room was accepted, or refused.
+/// Waits until the receiver has accepted this seq of every room, or has refused it if `is_accepted` is false.
 async fn wait_for(desk: &Mutex<Desk>, seq: u64, is_accepted: bool) {
     let came = async || {
         let desk = desk.lock().unwrap();
@@ -104,10 +105,10 @@ async fn wait_for(desk: &Mutex<Desk>, seq: u64, is_accepted: bool) {
             false => Err(format!("no {seq} in {seen:?}")),
         }
     };
-    eventually("the receiver is asked", SOON, came).await.unwrap();
+    eventually("the receiver gets the requests", SOON, came).await.unwrap();
 }
 
-/// Until the store knows that all which was accepted is delivered.
+/// Waits until the store has recorded all deliveries as done.
 async fn wait_idle(cluster: &Cluster, node: u64) {
     let is_idle = async || {
         let hook = cluster.expect(node, Call::get(HOOK), 200).await?.json()?;
@@ -125,7 +126,7 @@ fn message(request: &Request<Bytes>) -> (String, u64) {
     )
 }
 
-/// The `webhook-id`, checked as Standard Webhooks says.
+/// Verifies the request's signature as the Standard Webhooks specification defines it, and returns the `webhook-id`.
 fn signed_id(request: &Request<Bytes>, secret: &str) -> String {
     let header = |name: &str| request.headers()[name].to_str().unwrap();
     let key = BASE64.decode(secret.strip_prefix("whsec_").unwrap()).unwrap();

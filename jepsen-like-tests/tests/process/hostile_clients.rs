@@ -1,5 +1,5 @@
-//! Crowds that open connections and waste them. Those who mean well are served all the while, the
-//! crowds are cut, and the node's memory is what it was.
+//! A crowd of hostile clients opens connections and wastes them. The node keeps serving a normal client, closes the
+//! crowd's connections, and frees their memory.
 
 mod bodies;
 
@@ -20,28 +20,29 @@ const CROWD: Crowd = Crowd {
     bodies: 200,
     floods: 4,
 };
-/// The node cuts each connection after 10 s. How long it takes to open them all depends on the machine.
+/// The node closes each connection after 10 s. The rest is time to open them all, which depends on the machine.
 const CUT_WITHIN: Duration = Duration::from_secs(60);
-/// The normal client pauses, so that what the node stores for it does not grow with the machine's speed.
+/// The normal client's pause between requests, so that its stored messages do not grow with the machine's speed.
 const PAUSE: Duration = Duration::from_millis(50);
-/// What the node itself may hold more than before the crowd: the normal client's messages, and pages that are only
-/// partly free. The crowd takes over 40 MB while it is there.
+/// The maximum growth of the node's memory after the crowd has left. It covers the normal client's messages and partly
+/// free pages. The crowd itself takes over 40 MB.
 const HELD_BYTES_MAX: u64 = 6_000_000;
 
-/// jemalloc is told to keep nothing that was freed, so all memory that stays is the node's own.
+/// jemalloc is configured not to cache freed memory, so all remaining memory is in use by the node.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn crowds_are_cut_while_a_normal_client_is_served() {
     let options = Cluster::options().env("_RJEM_MALLOC_CONF", "tcache:false,dirty_decay_ms:0");
     serve_beside_a_crowd(options, |_| HELD_BYTES_MAX).await;
 }
 
-/// jemalloc as it is shipped. It keeps a cache for each thread, so the verdict is a share and not a number of bytes.
+/// Uses jemalloc's shipped settings. It keeps a cache for each thread, so the limit is a fraction and not a number of
+/// bytes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_allocator_gives_most_of_a_crowds_memory_back() {
     serve_beside_a_crowd(Cluster::options(), |taken| taken / 3).await;
 }
 
-/// The resident memory of a node without the pages of its program file. Those come in as code runs for the first time.
+/// Returns a node's resident memory without the pages of its executable, which are loaded as code first runs.
 fn anonymous_bytes(cluster: &Cluster, node: u64) -> u64 {
     status_bytes(cluster, node, "RssAnon:")
 }
@@ -53,8 +54,8 @@ fn status_bytes(cluster: &Cluster, node: u64, name: &str) -> u64 {
     line.trim().trim_end_matches(" kB").parse::<u64>().unwrap() * 1024
 }
 
-/// `kept_bytes_max` says how much may stay of the bytes that the crowd took. It must be a first crowd that is measured,
-/// because a second one would fit into what the first has left behind.
+/// `kept_bytes_max` maps the memory that the crowd took to the memory that may remain. Each call starts a new cluster,
+/// because a second crowd would reuse the memory that the first left behind.
 async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) {
     let cluster = options.start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -81,11 +82,11 @@ async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) 
     let address = cluster.node(node).address();
     let cut = tokio::select! {
         cut = hostile::attack(address, CROWD, CUT_WITHIN) => cut.unwrap(),
-        () = normal => unreachable!("it asks for ever"),
+        () = normal => unreachable!("the normal client never stops"),
     };
     println!("{served} messages sent and read; {cut:?}");
     assert!(served > 0 && cut.floods > 0, "{served} served, {cut:?}");
-    assert_eq!(cut.bodies, CROWD.bodies, "a body that drips is told so");
+    assert_eq!(cut.bodies, CROWD.bodies, "each slow body must get an error response");
 
     eventually("the connections are gone and their memory is back", SOON, async || {
         let connections = cluster.metric(node, "quorate_http_connections").await;
@@ -99,8 +100,8 @@ async fn serve_beside_a_crowd(options: Options, kept_bytes_max: fn(u64) -> u64) 
     .await
     .map(|kept| println!("{kept} of {taken} bytes stay"))
     .unwrap();
-    // Up to nine connections were still there a moment ago.
-    eventually("each that never asked was told so", SOON, async || {
+    // Up to nine connections may still have been open at the last check.
+    eventually("all connections without a request time out", SOON, async || {
         let sample = "quorate_http_connections_cut_total{reason=\"header_read_timeout\"}";
         let timed_out = cluster.metric(node, sample).await.map_err(|error| error.to_string())?;
         match timed_out >= (CROWD.silent + CROWD.heads) as f64 {

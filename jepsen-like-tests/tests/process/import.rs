@@ -1,5 +1,5 @@
-//! Logs imported side by side while the leader dies: every line is there, once, in its place, and
-//! every node shows the same bytes. And a log that is imported again every day.
+//! Imports several IRC logs concurrently while the leader dies. Every line must be stored once and in order, and every
+//! node must return the same bytes. Also tests repeated imports of a growing log.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use crate::SOON;
 use crate::sample_logs::logs;
 
-/// All imports together, a fail-over among them.
+/// The time limit for all imports together, including a failover.
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
 struct Log {
@@ -73,14 +73,14 @@ async fn logs_imported_while_the_leader_dies_are_whole_on_every_node() {
         assert_room_is_the_log(&cluster, log).await;
     }
 
-    // Once more: nothing is added.
+    // A repeated import adds nothing.
     let again = cli::run(import(&cluster, &logs[0]), IMPORT_TIMEOUT).await.unwrap();
     assert_eq!(again.code, Some(0), "{again:?}");
     assert_eq!(lines_in(&cluster, witness).await, total);
 }
 
-/// What people do with a room's messages between two imports is no reason to send a line again, nor
-/// to refuse it. Another log of the same name is refused, because its lines would count as there.
+/// Edits and redactions between two imports must not cause a line to be sent again or refused. A different log with the
+/// same file name is refused, because its lines would be mistaken for already imported ones.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_log_that_grows_is_imported_again_and_another_of_its_name_is_refused() {
     let cluster = Cluster::options().start().await.unwrap();
@@ -121,14 +121,14 @@ async fn a_log_that_grows_is_imported_again_and_another_of_its_name_is_refused()
     std::fs::write(&other, "[07:15:02] <zoe> hello\n[07:15:10] <zoe> anybody here?\n").unwrap();
     let refused = import(&other).await;
     assert_eq!(refused.code, Some(2), "{refused:?}");
-    assert!(refused.stderr.contains("line 2 is not message 2"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("line 2 differs from message 2"), "{refused:?}");
 }
 
 fn import(cluster: &Cluster, log: &Log) -> tokio::process::Command {
     cluster.cli(&["import", "irc", log.path.to_str().unwrap(), "--room", &log.room])
 }
 
-/// Messages in all rooms, as this node has them.
+/// Returns the total number of messages in all rooms, by a local read on this node.
 async fn lines_in(cluster: &Cluster, node: u64) -> u64 {
     let answer = cluster
         .expect(node, Call::get("/v1/rooms?level=local&limit=500"), 200)
@@ -186,7 +186,7 @@ async fn assert_room_is_the_log(cluster: &Cluster, log: &Log) {
     assert_eq!(seen, log.lines.len());
 }
 
-/// The minute that the line shows, on the day that the file is named after or a later one.
+/// Checks that the message was sent `minutes` after the start of the day in the log's file name.
 #[track_caller]
 fn assert_time(message: &Value, log: &Log, minutes: u32, place: &str) {
     let name = log.path.file_name().unwrap().to_str().unwrap();

@@ -1,5 +1,5 @@
-//! A run that is killed with -9 leaves nothing on the machine: no process, no mount, no loop device, no
-//! network namespace, also while one of its disks hangs and a node of it is paused.
+//! A test run that is killed with SIGKILL leaves no process, mount, loop device or network namespace behind, even if
+//! one of its disks hangs and one of its nodes is paused.
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -13,11 +13,11 @@ use quorate_torture::wait::eventually;
 use crate::SOON;
 
 const NAME: &str = "killed_run::a_run_that_is_killed_leaves_nothing_behind";
-/// What the run says of itself before it is killed: its loop devices and its processes.
+/// The prefix of the line in which the run lists its loop devices and process ids.
 const UP: &str = "up: ";
-/// Until it has said so: three nodes on disks of their own, and a request that waits for its answer in vain.
+/// The time limit for that line. The run must first start three nodes on their own disks and let one request time out.
 const UP_WITHIN: Duration = Duration::from_secs(120);
-/// Set for the run, not for the one who kills it.
+/// The environment variable that is set in the child process to be killed.
 const IS_THE_RUN: &str = "QUORATE_TEST_IS_THE_RUN";
 
 #[test]
@@ -40,7 +40,7 @@ async fn run_until_killed(inside: isolation::Isolation) {
     let others = cluster.others(leader);
     cluster.freeze_disk(others[0]).unwrap();
     cluster.pause(others[1]).unwrap();
-    // Has the node with the frozen disk wait for it where nobody can kill it.
+    // This write blocks the node with the frozen disk in uninterruptible I/O.
     cluster.create_user(leader, "alice").await.unwrap_err();
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
     let devices = mounts.lines().filter_map(|line| line.split(' ').next());
@@ -70,15 +70,15 @@ async fn kill_a_run() {
     let mut run = Run(run);
     let output = run.0.stdout.take().unwrap();
     let (tell, told) = mpsc::channel();
-    // Ends with the run, whose output it reads.
+    // This thread reads the run's output and ends when the run exits.
     std::thread::spawn(move || {
         let mut lines = BufReader::new(output).lines().map_while(Result::ok);
-        // Nobody listens any more when the test has failed.
+        // The receiver is gone if the test has already failed.
         let _ = tell.send(lines.find(|line| line.starts_with(UP) || line.starts_with("SKIPPED")));
-        // A run that skips goes on to its end, and would fail if nobody read what it says there.
+        // Drain the output, because a skipped run continues to its end and would fail on a closed pipe.
         lines.for_each(drop);
     });
-    let told = told.recv_timeout(UP_WITHIN).expect("the run says something in time");
+    let told = told.recv_timeout(UP_WITHIN).expect("the run prints its first line in time");
     let Some(made) = told.as_deref().and_then(|told| told.strip_prefix(UP)) else {
         let status = run.0.wait().unwrap();
         assert!(status.success(), "the run failed: {status}");
@@ -87,7 +87,7 @@ async fn kill_a_run() {
     let left: Vec<PathBuf> = made.split(' ').map(place).collect();
     assert!(left.iter().all(|path| path.exists()), "{left:?}");
 
-    // With -9.
+    // Dropping the run sends SIGKILL.
     drop(run);
 
     eventually("nothing is left", SOON, async || {
@@ -101,18 +101,18 @@ async fn kill_a_run() {
     .unwrap();
 }
 
-/// Is killed with -9 when it goes, also when the test fails before.
+/// A child process that is killed with SIGKILL on drop, even if the test fails early.
 struct Run(Child);
 
 impl Drop for Run {
     fn drop(&mut self) {
-        // One that has ended already cannot be killed, which is as well.
+        // Ignore errors, because the process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// What exists as long as the device is in use, or the process lives.
+/// Returns a path that exists as long as the given loop device is in use or the given process is alive.
 fn place(word: &str) -> PathBuf {
     match word.strip_prefix("/dev/") {
         Some(device) => Path::new("/sys/block").join(device).join("loop/backing_file"),

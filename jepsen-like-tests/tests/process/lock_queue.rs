@@ -1,4 +1,5 @@
-//! 200 wait for one lock, shared and exclusive, and the leader dies halfway: each is served once, in order.
+//! 200 clients wait for one lock, in shared or exclusive mode, and the leader dies halfway. Each gets the lock once, in
+//! order.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,7 +20,7 @@ use crate::{CLUSTER_VERSION, SOON};
 
 const LOCK: &str = "/v1/locks/door";
 const WAITERS: usize = 200;
-/// Of the wait and of the lock: neither ends by itself.
+/// The wait time and the ttl of the lock, long enough that neither expires.
 const LONG: Duration = Duration::from_secs(90);
 
 struct Waiter {
@@ -27,9 +28,9 @@ struct Waiter {
     place: usize,
     node: u64,
     is_shared: bool,
-    /// Those who follow one another as sharers meet here while they hold the lock.
+    /// Consecutive shared waiters meet at this barrier while they hold the lock.
     together: Arc<Barrier>,
-    /// This node dies while the waiter gives the lock back.
+    /// The node to kill while this waiter releases the lock.
     kills: Option<u64>,
 }
 
@@ -38,7 +39,7 @@ struct Hold {
     place: usize,
     token: u64,
     granted: Instant,
-    /// Before the release was sent.
+    /// The time just before the release was sent.
     released: Instant,
 }
 
@@ -48,7 +49,7 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "served").await.unwrap();
     let leader = cluster.leader().await.unwrap();
-    // Waiters at a node that dies lose their place, so all wait at the others.
+    // Waiters at a node that dies are dropped from the queue, so all wait at the followers.
     let others = cluster.others(leader);
     let first = cluster.expect(leader, acquire("first", false), 200).await.unwrap();
 
@@ -69,7 +70,7 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
                 kills: (place == WAITERS / 2).then_some(leader),
             };
             waiters.spawn(Box::pin(waiter.take_turn()));
-            // Without a pause between looks: there are 200 of these waits.
+            // Poll without sleeping, because this wait happens 200 times.
             let begun = Instant::now();
             while look(&cluster, leader).await["waiters"] != place + 1 {
                 assert!(
@@ -102,7 +103,7 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
     let lock = look(&cluster, others[0]).await;
     assert_eq!((&lock["holders"], &lock["waiters"]), (&json!([]), &json!(0)), "{lock}");
     assert_eq!(lock["last_token"], holds[WAITERS - 1].token, "nobody was served again");
-    // The store's own order, by the writes that the lock guarded.
+    // The writes guarded by the lock show the order in which the store granted it.
     let now = cluster.expect(others[0], Call::get(LOCK), 200).await.unwrap();
     let written = whole_room(&cluster, others[0], "served", &now.position().unwrap())
         .await
@@ -166,7 +167,7 @@ async fn look(cluster: &Cluster, node: u64) -> Value {
         .unwrap()
 }
 
-/// Repeats a call that has a key while there is no leader.
+/// Retries a call while there is no leader. The call must have an idempotency key.
 async fn settle(cluster: &Cluster, node: u64, call: Call, status: u16) -> Result<Answer> {
     let patience = Patience::new("the request is decided", SOON);
     loop {

@@ -1,5 +1,5 @@
-//! `quorate lock run`: when the node that a runner talks to is paused or cut off, its command is dead before the
-//! next one gets the lock.
+//! When the node of a `quorate lock run` process (a runner) is paused or cut off, the runner kills its command before
+//! the next runner gets the lock.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,17 +13,17 @@ use quorate_torture::wait::eventually;
 
 use crate::SOON;
 
-/// How many pairs of runners, unless `QUORATE_TEST_LOCK_RUNS` says otherwise.
+/// The number of pairs of runners, unless `QUORATE_TEST_LOCK_RUNS` overrides it.
 const PAIRS: usize = 12;
-/// So many pairs, each with a lock of its own, meet the same fault.
+/// The number of pairs that run during each fault. Each pair has its own lock.
 const PAIRS_A_FAULT: usize = 6;
 const TTL: &str = "2s";
-/// Two ttls and an election, on a busy machine.
+/// Enough for two ttls and an election on a busy machine.
 const RUN_WITHIN: Duration = Duration::from_secs(60);
 
-/// Says who it is, then works until it is killed; it does not listen to TERM.
+/// A script that writes its pid and then loops until it is killed. It ignores SIGTERM.
 const FIRST: &str = r#"trap '' TERM; echo $$ > "$1.pid.new"; mv "$1.pid.new" "$1.pid"; while :; do date +%s%N > "$1.beat"; sleep 0.01; done"#;
-/// Looks whether the first still lives at the very moment at which it may begin.
+/// A script that prints whether the first script is still alive when this one starts.
 const SECOND: &str =
     r#"if kill -0 "$(cat "$1.pid")" 2>/dev/null; then echo alive; else echo dead; fi; echo "$QUORATE_LOCK_TOKEN""#;
 
@@ -37,7 +37,7 @@ async fn the_first_command_is_dead_before_the_second_starts() {
             break;
         }
         let leader = cluster.leader().await.unwrap();
-        // The node of the first runner leads, or follows, in turn; it is paused, or cut off.
+        // The first runner's node alternates between leader and follower, and between being paused and being cut off.
         let node = if fault % 2 == 0 {
             leader
         } else {
@@ -88,7 +88,7 @@ async fn the_first_command_is_dead_before_the_second_starts() {
 
 struct Runner {
     lock: String,
-    /// What its command writes begins with this.
+    /// The path prefix of the files that the command writes.
     files: PathBuf,
     child: tokio::process::Child,
 }

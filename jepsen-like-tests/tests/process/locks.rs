@@ -1,5 +1,5 @@
-//! Locks over real nodes: who contends for one is served in turn, with larger and larger tokens, through
-//! failovers and with a wall clock that is an hour ahead; and the store itself refuses who holds it no longer.
+//! Locks on real nodes. Contenders get the lock in turn and with increasing tokens, through failovers and with one wall
+//! clock an hour ahead. The store refuses writes from a client that has lost the lock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -21,14 +21,14 @@ const TTL: Duration = Duration::from_millis(1500);
 const WAIT: Duration = Duration::from_secs(30);
 const ATTEMPT: Duration = Duration::from_secs(2);
 
-/// What one client knows of one time that it held the lock, by the clock of this process.
+/// One period during which a client held the lock, measured by the clock of the test process.
 #[derive(Debug, Clone)]
 struct Hold {
     client: u64,
     token: u64,
-    /// When the answer came that said so.
+    /// The time at which the grant arrived.
     granted: Instant,
-    /// It was certainly held until then: the time is up, or the release was sent.
+    /// The time until which the lock was certainly held: the end of the ttl, or when the release was sent.
     ends: Instant,
 }
 
@@ -62,13 +62,13 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
             held if held >= wanted => Ok(()),
             held => Err(format!("held {held} of {wanted} times")),
         };
-        eventually("the lock goes from hand to hand", WAIT, reached)
+        eventually("the lock changes hands", WAIT, reached)
             .await
             .unwrap();
     };
     let faults = async {
         more_holds(4).await;
-        // The one with the wrong clock leads for a while.
+        // Let the node with the wrong clock lead for a while.
         let transfer = Call::post("/v1/cluster/transfer", &json!({ "to": 2 }));
         let transferred = async || cluster.expect(1, transfer.clone(), 200).await;
         eventually("node 2 leads", SOON, transferred).await.unwrap();
@@ -89,7 +89,7 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
     all.sort_by_key(|hold| hold.token);
     assert!(all.windows(2).all(|pair| pair[0].token < pair[1].token), "{all:#?}");
     for pair in all.windows(2) {
-        // Nobody was granted the lock while another could be sure of it.
+        // The lock was never granted while the previous holder could still rely on it.
         assert!(
             pair[1].granted >= pair[0].ends,
             "{:?} too early, after {:?}",
@@ -100,7 +100,7 @@ async fn two_contend_through_failovers_with_a_clock_an_hour_ahead() {
     for client in 0..2 {
         assert!(all.iter().filter(|hold| hold.client == client).count() >= 5, "{all:#?}");
     }
-    // What was written under the lock stands in the order of the tokens.
+    // The writes made under the lock are in token order.
     let tokens = written_tokens(&cluster).await.unwrap();
     assert!(tokens.is_sorted() && tokens.len() >= all.len(), "{tokens:?}");
     let verified = cluster.expect(1, Call::get("/v1/cluster/verify"), 200).await.unwrap();
@@ -120,7 +120,7 @@ struct Contender {
 }
 
 impl Contender {
-    /// Takes the lock again and again. Every third time it is not given back, but lost.
+    /// Acquires the lock repeatedly. Every third time, it lets the lock expire instead of releasing it.
     async fn contend(mut self, stop: Arc<AtomicBool>) -> Result<Vec<Hold>> {
         let mut holds = Vec::new();
         while !stop.load(Ordering::Relaxed) {
@@ -145,7 +145,7 @@ impl Contender {
             .context("a token")?;
         let granted = Instant::now();
         let mut ends = granted;
-        // From here on it is known for how long it is held.
+        // Renew the lock, because only a renewal tells the client until when the lock is held.
         let (renewed, asked) = self
             .ask(Call::post(format!("{LOCK}/renew"), &json!({ "token": token })), ATTEMPT)
             .await?;
@@ -175,7 +175,7 @@ impl Contender {
         }
         written.expect_status(201)?;
         if lose {
-            // Whoever was slow believes that he still holds it; the store knows better.
+            // Act as a slow client that believes it still holds the lock. The store must refuse its write.
             let lost = async || {
                 let (late, _) = self.guarded(token).await?;
                 ensure!(late.status == 412, "{late}");
@@ -183,7 +183,7 @@ impl Contender {
                 Ok(Instant::now())
             };
             let lost: Instant = eventually("the ttl is over", SOON, lost).await?;
-            ensure!(lost >= ends, "lost before its time");
+            ensure!(lost >= ends, "the lock expired before its ttl");
         } else {
             let released = Instant::now();
             let release = Call::new(Method::DELETE, format!("{LOCK}?token={token}"));
@@ -205,7 +205,8 @@ impl Contender {
         self.ask(call, ATTEMPT).await
     }
 
-    /// Asks one node after the other under one key until one says what came of it; and when it was first asked.
+    /// Sends the call to each node in turn, with the same idempotency key, until the outcome is known. Returns the
+    /// response and the earliest time at which the call can have been applied.
     async fn ask(&mut self, call: Call, within: Duration) -> Result<(Answer, Instant)> {
         self.attempts += 1;
         let call = call
@@ -219,7 +220,7 @@ impl Contender {
             let asked = Instant::now();
             let reason = match self.cluster.send(1 + node % 5, call.clone()).await {
                 Ok(answer) if !matches!(answer.status, 429 | 503 | 504) => {
-                    // The clock of a renewal runs from before the attempt that was answered, at the latest.
+                    // A replayed response means that an earlier attempt was applied, possibly the first.
                     let from = if answer.header("Idempotency-Replayed").is_some() {
                         first
                     } else {
@@ -236,7 +237,7 @@ impl Contender {
     }
 }
 
-/// The tokens in the order of the room.
+/// Returns the tokens written to the room, in seq order.
 async fn written_tokens(cluster: &Cluster) -> Result<Vec<u64>> {
     let mut tokens = Vec::new();
     loop {
@@ -252,7 +253,8 @@ async fn written_tokens(cluster: &Cluster) -> Result<Vec<u64>> {
     }
 }
 
-/// Six wait at four nodes, the leader dies, the holder gives the lock back: they are served as they came.
+/// Six clients wait at four nodes, the leader dies, and the holder releases the lock. They get the lock in order of
+/// arrival.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_waits_is_served_in_turn_after_a_failover() {
     let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
@@ -274,7 +276,7 @@ async fn who_waits_is_served_in_turn_after_a_failover() {
         })));
         wait_queue(&cluster, others[1], place + 1).await;
     }
-    // One who does not want to wait is told who holds it and who waits.
+    // A client that does not wait gets the holder and the queue in the refusal.
     let refused = cluster
         .expect(others[2], Call::put(LOCK, &ask("hurried", 0)), 409)
         .await
@@ -299,7 +301,7 @@ async fn who_waits_is_served_in_turn_after_a_failover() {
     }
 }
 
-/// The waiter of a closed connection, and those of a dead node, are nobody's turn.
+/// Waiters are dropped from the queue when their connection closes or their node dies.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_gone_is_not_served() {
     let cluster = Arc::new(Cluster::options().start().await.unwrap());
@@ -341,22 +343,22 @@ async fn who_is_gone_is_not_served() {
     );
 }
 
-/// Waits until so many wait for the lock.
+/// Waits until the lock has `count` waiters.
 async fn wait_queue(cluster: &Cluster, node: u64, count: usize) {
     let seen = async || {
         let shown: Value = cluster.expect(node, Call::get(LOCK), 200).await?.json()?;
         ensure!(shown["queue"].as_array().map(Vec::len) == Some(count), "{shown}");
         Ok(())
     };
-    eventually("the queue is as long as that", SOON, seen).await.unwrap();
+    eventually("the queue has the expected length", SOON, seen).await.unwrap();
 }
 
-/// A leader that is cut off hears from nobody, which says nothing of the others: it gives up nobody who waits
-/// there, neither then nor when it is back.
+/// A leader that is cut off cannot reach its peers, but that does not mean they are dead. It must not drop the waiters
+/// at those peers, either during the partition or after it heals.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_that_was_cut_off_gives_up_nobody() {
-    /// It asks its members twice a second and gives up after a second; that nothing comes of it can only be
-    /// waited for.
+    /// The leader polls its members twice a second and gives a member up after one second. Only waiting longer than
+    /// that can show that no waiter is dropped.
     const LONG_ENOUGH: Duration = Duration::from_secs(3);
     let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
     let old = cluster.leader().await.unwrap();

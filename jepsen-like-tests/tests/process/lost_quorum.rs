@@ -1,5 +1,5 @@
-//! Five nodes: two may die and nobody notices; with three dead nothing is acknowledged, every
-//! caller is told so in time, and the cluster goes on by itself when two come back.
+//! A cluster of five nodes keeps working with two nodes dead. With three dead, it acknowledges nothing and fails every
+//! write in time. It recovers by itself when two nodes return.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use quorate_torture::workload::{Chat, Sent, messages};
 use crate::SOON;
 
 const TIMEOUT: Duration = Duration::from_millis(1000);
-/// What a busy machine may add to a request's own time-out.
+/// The delay that a busy machine may add to a request's time-out.
 const SLACK: Duration = Duration::from_millis(1000);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -23,7 +23,7 @@ async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {
     let load = Load::start(&chat, &cluster.ids(), 4, 2);
     chat.wait_acknowledged(100, SOON).await.unwrap();
 
-    // Two of five, the leader among them.
+    // Kill two of the five nodes, including the leader.
     let first = cluster.leader().await.unwrap();
     let second = cluster.others(first)[0];
     chat.history.fault("kill-two", Some(first));
@@ -36,7 +36,7 @@ async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {
     );
     load.stop().await.unwrap();
 
-    // A third, so that a leader is left that cannot know yet.
+    // Kill a follower too, so that the leader does not yet know that it has lost its quorum.
     let left: Vec<u64> = cluster
         .ids()
         .into_iter()
@@ -69,7 +69,7 @@ async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {
             .await
             .unwrap();
         assert_eq!(local.header("X-Quorate-Level"), Some("local"));
-        assert!(local.took < TIMEOUT + SLACK, "a local read needs nobody: {local}");
+        assert!(local.took < TIMEOUT + SLACK, "a local read needs no quorum: {local}");
         let process = chat.history.new_client();
         let read = chat.read(process, *node, "hall", TIMEOUT).await.unwrap();
         assert_eq!(read.status, 503, "{read}");
@@ -77,7 +77,7 @@ async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {
         assert!(read.took < TIMEOUT + SLACK, "{read}");
     }
 
-    // Two come back and nothing else is done.
+    // Restarting two nodes is enough for the cluster to recover.
     let load = Load::start(&chat, &alive, 4, 2);
     let begun = Instant::now();
     cluster.restart(second).unwrap();
@@ -92,8 +92,8 @@ async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {
     assert!(verdict.acknowledged >= 300, "too little happened: {verdict}");
 }
 
-/// Sends one message to a cluster that cannot commit it: status and code of the answer, which must
-/// come in time and say one of the two things that are true.
+/// Sends one message to a cluster that cannot commit it, and returns the status and code of the response. The response
+/// must arrive in time and be `no_leader` or `commit_unknown`.
 async fn write_without_quorum(chat: &Chat, node: u64) -> (u16, String) {
     let process = chat.history.new_client();
     let before = Instant::now();

@@ -1,7 +1,7 @@
-//! Real processes, real sockets, real disks: what a cluster promises while its nodes are killed,
-//! paused, cut off, wiped and fed nonsense. One concept a file.
+//! Tests with real processes, sockets and disks. They check the cluster's guarantees while its nodes are killed,
+//! paused, cut off, wiped or sent invalid input. Each file covers one concept.
 //!
-//! The binary must have been built (`cargo build -p quorate`, or QUORATE_BIN); `make test` sees to it.
+//! Build the binary first (`cargo build -p quorate`) or set QUORATE_BIN. `make test` builds it.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -70,8 +70,8 @@ mod workloads;
 
 use std::time::Duration;
 
-/// The bound of anything that takes well below a second when nothing is wrong.
+/// The time limit for anything that normally takes well under a second.
 const SOON: Duration = Duration::from_secs(20);
 
-/// The cluster version of a cluster all of whose nodes run this build.
+/// The cluster version that is reached when all nodes run this build.
 const CLUSTER_VERSION: u64 = 5;

@@ -1,5 +1,4 @@
-//! A cluster grows and shrinks while clients write: no acknowledged write is lost, whoever comes,
-//! goes or leads.
+//! A cluster grows, changes its leader and shrinks while clients write. No acknowledged write is lost.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -38,7 +37,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
     for to in cluster.ids() {
         let begun = Instant::now();
         chat.history.fault("transfer", Some(to));
-        // Whichever node is asked.
+        // Vary the node that receives the request.
         let via = cluster.others(to)[to as usize % 4];
         assert_eq!(cluster.transfer(via, Some(to)).await.unwrap(), to);
         chat.wait_acknowledged(20, SOON).await.unwrap();
@@ -72,7 +71,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         "too little happened: {verdict}"
     );
 
-    // All at once, with the flags of their first day, which name nodes that are no more.
+    // Restart all nodes at once with their original flags, which may name nodes that have been removed.
     cluster.kill_together(&left).await.unwrap();
     cluster.start_all().unwrap();
     cluster.wait_all_ready().await.unwrap();
@@ -80,7 +79,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
     cluster.verify().await.unwrap();
 }
 
-/// Printed for whoever looks; how long a busy machine takes is no test.
+/// Prints how long a step took. The time is not asserted, because the machine may be busy.
 fn tell(chat: &Chat, what: &str, begun: Instant) {
     println!(
         "{what} after {:?}; at most {:?} without an acknowledgement",

@@ -1,4 +1,4 @@
-//! Nodes that get each other's addresses, as containers do that are all started again.
+//! Nodes swap their addresses, as containers may do when all of them are restarted.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::SOON;
 
-/// Where each node is, by the cluster's own word at this address: client URL and peer address.
+/// Returns each node's client URL and peer address, as reported by the node at `url`.
 async fn places(cluster: &Cluster, url: &str) -> Result<BTreeMap<u64, (String, String)>, String> {
     let answer = cluster.http().send(url, Call::get("/v1/cluster")).await;
     let listed: Value = answer

@@ -1,4 +1,4 @@
-//! Peers that are known by name go on while the name server is slow or down.
+//! Nodes that know their peers by host name keep working while the name server is slow or down.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ async fn a_leader_is_replaced_and_a_node_restarts_without_the_name_server() {
     cluster.create_room(1, "hall").await.unwrap();
     for server in [NameServer::Down, NameServer::After(Duration::from_secs(3600))] {
         for id in cluster.ids() {
-            // The node asks all others for this answer, so it has resolved their names.
+            // This request makes the node contact all peers, and so resolve their names.
             cluster.membership(id).await.unwrap();
         }
         cluster.set_name_server(server).unwrap();

@@ -1,4 +1,4 @@
-//! Names are what people call themselves: any script, any bracket, percent-encoded on the wire.
+//! User and room names may use any script and any bracket. They are percent-encoded in paths.
 
 use quorate_torture::cluster::Cluster;
 use quorate_torture::http::{Call, encoded};
@@ -47,14 +47,14 @@ async fn two_users_with_unusual_names_talk_in_rooms_with_unusual_names() {
             assert_eq!(message["sender"], user);
             assert_eq!(message["text"], format!("{user} 说 \"hi\""));
         }
-        // The member's name stands in the path too.
+        // This path contains both a room name and a user name.
         let member = format!("/v1/rooms/{}/members/{}", encoded(room), encoded(users[0]));
         cluster
             .expect(2, Call::put(member, &json!({ "role": "member" })), 201)
             .await
             .unwrap();
     }
-    // Names are matched exactly: case counts.
+    // Names are case-sensitive.
     cluster.create_user(1, "Ann").await.unwrap();
     cluster.expect(1, Call::get("/v1/users/ann"), 404).await.unwrap();
 }

@@ -1,4 +1,5 @@
-//! Web push reaches a browser once, whichever node leads, and not while a feed is open on another node.
+//! A web push notification reaches a browser once, whichever node leads. None is sent while the user has a feed open on
+//! another node.
 
 mod browser;
 
@@ -12,12 +13,12 @@ use serde_json::json;
 use self::browser::{Browser, CONTACT};
 use crate::{CLUSTER_VERSION, SOON};
 
-/// Ann and bob are in the room `tea`, and want all its messages in their browsers.
+/// Starts a cluster in which ann and bob are members of the room `tea` and get a notification for each of its messages.
 async fn start() -> (Cluster, [Browser; 2]) {
     let args = ["--outgoing-allow", "127.0.0.1", "--push-contact", CONTACT];
     let cluster = Cluster::options().serve_args(&args).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    // Each node may make a key now. All must answer with the one that is kept.
+    // Each node may generate a key here. All must return the one that is stored.
     let key = async |id| {
         cluster
             .expect(id, Call::get("/v1/push/key"), 200)
@@ -58,7 +59,7 @@ async fn expect(browser: &Browser, texts: &[&str]) {
         got if got.len() >= texts.len() => Ok(got),
         got => Err(format!("{got:?}")),
     };
-    assert_eq!(eventually("notifications come", SOON, enough).await.unwrap(), texts);
+    assert_eq!(eventually("notifications arrive", SOON, enough).await.unwrap(), texts);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -79,7 +80,7 @@ async fn web_push_comes_once_through_a_killed_leader() {
     cluster.kill(leader).await.unwrap();
     all_have(2).await;
 
-    // It leads again, and knows only from the log what was sent meanwhile.
+    // The old leader leads again. Only the log tells it which notifications were sent while it was down.
     cluster.restart(leader).unwrap();
     cluster.wait_all_ready().await.unwrap();
     cluster.transfer(leader, Some(leader)).await.unwrap();

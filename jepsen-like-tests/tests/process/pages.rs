@@ -1,5 +1,5 @@
-//! A node keeps messages as it wrote them out for earlier pages. While they are edited, and while the leader dies, a
-//! page shows on every node what was acknowledged before it was asked for; and what may no longer be shown is not.
+//! The message cache never makes a page stale. During edits and a failover, a page on any node shows every edit that
+//! was acknowledged before the request. It never shows redacted texts or a room that the user may not read.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
@@ -13,10 +13,10 @@ use serde_json::json;
 use crate::{CLUSTER_VERSION, SOON};
 
 const MESSAGES: usize = 20;
-/// Edits before the leader dies, and after.
+/// The number of edits in each phase: before the leader dies, while it is down, and after its restart.
 const EDITS: u64 = 200;
 
-/// What was acknowledged of each message: its text is a number that grows.
+/// The last acknowledged text of each message. The texts are increasing numbers.
 type Acknowledged = [AtomicU64; MESSAGES];
 
 fn path(seq: usize) -> String {
@@ -27,7 +27,7 @@ fn page() -> Call {
     Call::get(messages("club")).as_user("ann")
 }
 
-/// Edits one message after the other, through one node after the other.
+/// Edits the messages in turn, sending each request to the next node.
 async fn write(cluster: &Cluster, acknowledged: &Acknowledged, edits: std::ops::Range<u64>) {
     let (nodes, turn) = (cluster.ids(), AtomicUsize::new(0));
     for n in edits {
@@ -49,12 +49,12 @@ async fn write(cluster: &Cluster, acknowledged: &Acknowledged, edits: std::ops::
     }
 }
 
-/// Reads pages at a node until it is told to stop, and counts them.
+/// Reads and checks pages from a node until `stop` is set, and returns their number.
 async fn read(cluster: &Cluster, node: u64, acknowledged: &Acknowledged, stop: &AtomicBool) -> usize {
     let mut pages = 0;
     while !stop.load(Ordering::SeqCst) {
         let least: Vec<u64> = acknowledged.iter().map(|n| n.load(Ordering::SeqCst)).collect();
-        // A node that is down or has no leader says nothing about the room.
+        // Retry if the node is down or has no leader.
         let Ok(answer) = cluster.send(node, page()).await else {
             tokio::task::yield_now().await;
             continue;
@@ -104,7 +104,7 @@ async fn a_page_shows_every_edit_that_was_acknowledged_before_it() {
         assert!(pages > 20, "a node was hardly read: {pages}");
     }
 
-    // All have it in memory now, and none shows what is gone, nor to whom it is not for.
+    // Every node has the messages in its cache. Redacting, leaving and deleting the room must still take effect.
     for node in cluster.ids() {
         cluster.expect(node, page(), 200).await.unwrap();
         cluster.expect(node, page(), 200).await.unwrap();

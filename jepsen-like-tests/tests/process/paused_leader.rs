@@ -1,5 +1,4 @@
-//! A leader that stands still for longer than an election (a long pause of its machine) and wakes
-//! up believing that it still leads.
+//! A leader is paused for longer than an election takes, and resumes believing that it still leads.
 
 use std::sync::Arc;
 
@@ -18,14 +17,14 @@ async fn a_paused_leader_steps_down_when_it_wakes_up() {
     let old = cluster.leader().await.unwrap();
     let others = cluster.others(old);
     let load = Load::start(&chat, &others, 4, 2);
-    // These meet the old leader in the middle of its work, and again when it wakes up.
+    // These clients have requests in flight when the old leader is paused and when it resumes.
     let load_on_old = Load::start(&chat, &[old], 4, 2);
     chat.wait_acknowledged(100, SOON).await.unwrap();
 
     let term_before = term(&cluster, old).await;
     chat.history.fault("pause", Some(old));
     cluster.pause(old).unwrap();
-    // What arrives while it stands still is the first thing it sees afterwards.
+    // Requests that arrive during the pause are the first that the old leader handles when it resumes.
     let asleep = tokio::spawn({
         let chat = chat.clone();
         async move {
@@ -45,7 +44,7 @@ async fn a_paused_leader_steps_down_when_it_wakes_up() {
 
     chat.history.fault("resume", Some(old));
     cluster.resume(old).unwrap();
-    // The checker judges what the old leader answers from here on; it must answer again soon.
+    // The old leader must serve reads again soon. The checker verifies its responses at the end.
     let process = chat.history.new_client();
     eventually("the old leader answers a linearizable read", SOON, async || {
         let read = chat
@@ -80,7 +79,7 @@ async fn a_paused_leader_steps_down_when_it_wakes_up() {
     );
 }
 
-/// The term that the node believes in.
+/// Returns the node's current term.
 async fn term(cluster: &Cluster, id: u64) -> u64 {
     let answer = cluster.expect(id, Call::get("/livez"), 200).await.unwrap();
     answer.header("X-Quorate-Term").unwrap().parse().unwrap()

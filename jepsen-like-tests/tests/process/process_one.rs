@@ -1,4 +1,4 @@
-//! The program as process 1 of a container without an init.
+//! Runs the program as process 1 of a container that has no init process.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Nothing is written for a while, then the leader is killed: a ttl goes on where it was, and does not begin again.
+//! The leader is killed after a period without writes. A ttl must continue from where it was, and must not restart.
 
 use anyhow::{Context, Result, ensure};
 use quorate_torture::cluster::Cluster;
@@ -19,7 +19,7 @@ async fn a_failover_in_a_quiet_store_does_not_begin_a_ttl_again() {
     let put = Call::put(RECORD, &json!({ "value": 1, "ttl_ms": TTL_MS }));
     cluster.expect(old, put, 200).await.unwrap();
     let has_aged = async || {
-        ensure!(left_ms(&cluster, old).await? <= TTL_MS - 3000, "it is still young");
+        ensure!(left_ms(&cluster, old).await? <= TTL_MS - 3000, "less than 3 s have passed");
         Ok(())
     };
     eventually("three seconds of the ttl pass", SOON, has_aged)
@@ -28,7 +28,7 @@ async fn a_failover_in_a_quiet_store_does_not_begin_a_ttl_again() {
 
     cluster.kill(old).await.unwrap();
     let new = cluster.leader_after(old).await.unwrap();
-    // A write shows the new leader's clock.
+    // A write sets the store's time from the new leader's clock.
     cluster.create_room(new, "after").await.unwrap();
     let left = left_ms(&cluster, new).await.unwrap();
     assert!(left <= TTL_MS - 1000, "{left} ms are left");

@@ -1,4 +1,4 @@
-//! Changes of the membership that would do harm are refused, say why, and change nothing.
+//! Harmful membership changes are refused with a reason, and change nothing.
 
 use quorate_torture::cluster::{Cluster, Newcomer, node_of};
 use quorate_torture::http::{Answer, Call};
@@ -24,7 +24,7 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     cluster.create_room(1, "hall").await.unwrap();
     let before = cluster.membership(2).await.unwrap();
 
-    // What another node has: its id, or one of its addresses.
+    // A new node may not reuse a member's id or either of its addresses.
     let own = cluster.registration(&Newcomer::new(4), None);
     let with = |changes: &[(&str, Value)]| {
         let mut body = own.clone();
@@ -55,10 +55,10 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     }
     assert_eq!(remove(&cluster, 3, 9, 404).await.code(), "not_found");
     let unchanged = cluster.membership(2).await.unwrap();
-    assert_eq!(unchanged["changes"], before["changes"], "refusals are no changes");
+    assert_eq!(unchanged["changes"], before["changes"], "a refusal must not be listed as a change");
     assert_eq!(unchanged["nodes"].as_array().unwrap().len(), 3);
 
-    // A node that was announced and is not there yet: nobody else can come meanwhile.
+    // While an added node has not started yet, no other node can be added.
     add(&cluster, 3, &own, 202).await;
     add(&cluster, 1, &own, 202).await;
     let second = cluster.registration(&Newcomer::new(5), None);
@@ -73,7 +73,7 @@ async fn ids_and_addresses_are_taken_once_and_changes_come_one_at_a_time() {
     cluster.start_new(&Newcomer::new(4)).await.unwrap();
     cluster.wait_voter(4).await.unwrap();
 
-    // Once removed, never again: not under its old directory, not under a new one, not announced by anyone.
+    // A removed id can never return: not with its old directory, not with an empty one, and not by being added again.
     cluster.remove(4).await.unwrap();
     let old = cluster.gone(4);
     old.process().start().unwrap();
@@ -121,13 +121,13 @@ async fn a_removal_that_would_cost_the_quorum_is_refused() {
     }
     cluster.wait_writable(alive, "hall").await.unwrap();
 
-    // The dead one can go: two that live are left. Of those neither can.
+    // The dead node can be removed, because two live nodes remain.
     remove(&cluster, alive, dead, 204).await;
     assert_eq!(remove(&cluster, leader, dead, 404).await.code(), "not_found");
     cluster.forget(dead);
     cluster.wait_writable(leader, "hall").await.unwrap();
     cluster.verify().await.unwrap();
-    // It comes back and is told.
+    // The removed node restarts, learns of its removal, and exits.
     let old = cluster.gone(dead);
     old.process().start().unwrap();
     assert!(!old.process().wait_end(SOON).await.unwrap().success());

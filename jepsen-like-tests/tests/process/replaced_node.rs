@@ -1,5 +1,5 @@
-//! A node whose directory was emptied is refused under its old id by both ends, which say so; a new
-//! node takes its place, also at the same addresses.
+//! A node whose directory was emptied is refused under its old id and logs why. A new node can replace it, even at the
+//! same addresses.
 
 use std::sync::Arc;
 
@@ -13,13 +13,13 @@ use crate::{CLUSTER_VERSION, SOON};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
     let cluster = Arc::new(Cluster::options().start().await.unwrap());
-    // To replace a node in one change is something that the first version does not have.
+    // Cluster version 1 cannot replace a node in a single change.
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::everywhere(&chat, 3, 1);
     chat.wait_acknowledged(50, SOON).await.unwrap();
 
-    // A follower, replaced at its own addresses; then the leader, by a node elsewhere.
+    // Replace a follower at its own addresses, and then the leader at new addresses.
     let leader = cluster.leader().await.unwrap();
     let follower = cluster.others(leader)[0];
     for (old, newcomer) in [
@@ -38,7 +38,7 @@ async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
     }
     load.stop().await.unwrap();
 
-    // Everybody with the flags of the first day.
+    // Restart all nodes with their original flags.
     let left = cluster.ids();
     assert!(left.contains(&4) && left.contains(&5) && left.len() == 3, "{left:?}");
     cluster.kill_together(&left).await.unwrap();
@@ -48,14 +48,14 @@ async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
     assert!(verdict.acknowledged >= 250, "too little happened: {verdict}");
 }
 
-/// The one that was wiped says what both ends know of its store, and that is why it ends.
+/// Checks that the wiped node logs the mismatch of its store id and exits with an error.
 async fn both_ends_refuse(cluster: &Cluster, wiped: u64) {
     let log = || cluster.node(wiped).process().log_tail(256 << 10);
     eventually("the wiped node says that it is refused", SOON, async || {
         let told = log();
         let own = format!("node {wiped} has store");
         let others = format!("knows node {wiped} with store");
-        // It is told when it dials, or finds out when it is dialled.
+        // The node learns of the mismatch either when it dials a peer or when a peer dials it.
         if told.contains(&others) || (told.contains(&own) && told.contains("wiped or swapped")) {
             Ok(())
         } else {

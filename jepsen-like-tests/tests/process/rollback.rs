@@ -1,4 +1,4 @@
-//! Nodes that went back in time: a directory that is put back from an older copy, and a clone.
+//! Nodes whose data was rolled back: a directory restored from an older copy, and a clone of a running node.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -15,19 +15,20 @@ use crate::{CLUSTER_VERSION, SOON};
 
 const SENT: usize = 20;
 
-/// A cluster in which `stale` has a copy from before the last messages, and `away` was stopped before them.
+/// A cluster in which node `stale` has a copy of its directory from before the last messages, and node `away` was
+/// stopped before those messages.
 struct Scene {
     cluster: Cluster,
     leader: u64,
     stale: u64,
     away: u64,
     copy: PathBuf,
-    /// After the last message.
+    /// The position after the last message.
     position: String,
 }
 
 impl Scene {
-    /// Only the leader runs afterwards.
+    /// Sets up the scenario. Only the leader is running afterwards.
     async fn new() -> Self {
         let cluster = Cluster::options().serve_args(&LOG_ARGS).start().await.unwrap();
         cluster.wait_version(CLUSTER_VERSION).await.unwrap();
@@ -64,7 +65,7 @@ impl Scene {
         self.cluster.restart(self.stale).unwrap();
     }
 
-    /// The two other nodes go on without the leader and its last messages.
+    /// Stops the leader and lets the other two nodes continue without the last messages.
     async fn lose_the_last_messages(&self) {
         let Self {
             cluster,
@@ -77,15 +78,15 @@ impl Scene {
         let old_term = term(*leader).await;
         cluster.terminate(*leader, SOON).await.unwrap();
         self.start_on_copy();
-        // It may have stored a note since the copy was made, or none at all.
+        // Remove what `away` may have recorded about `stale` after the copy was made. The file may not exist.
         let _ = std::fs::remove_file(cluster.node(*away).data().join("PEERS"));
         cluster.restart(*away).unwrap();
         cluster.wait_ready(&[*stale, *away]).await.unwrap();
-        // In an earlier term than the old leader's, the node on the copy would be the one that is refused.
+        // Raise the term above the old leader's. Otherwise `stale` would be refused instead of the old leader.
         while term(*stale).await <= old_term {
             cluster.transfer(*stale, None).await.unwrap();
         }
-        // More than were lost, so that the new log is the longer one.
+        // Write more messages than were lost, so that the new log is the longer one.
         for _ in 0..2 * SENT {
             cluster.wait_writable(*away, "hall").await.unwrap();
         }
@@ -99,7 +100,7 @@ impl Scene {
     }
 }
 
-/// Waits until the process ends with an error. Returns the error, which is its only line that is not JSON.
+/// Waits until the process exits with code 1. Returns its error message, which is the only line that is not JSON.
 async fn last_words(process: &Process) -> String {
     let status = process.wait_end(SOON).await.unwrap();
     let log = process.log_tail(8 << 10);
@@ -133,7 +134,7 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
     let line = format!("node {stale}: it is refused and must be replaced");
     assert!(status.stdout.contains(&line), "{}", status.stdout);
 
-    // No node that knows is running now.
+    // The node must refuse to start even while no peer that knows of the rollback is running.
     cluster.kill(*leader).await.unwrap();
     cluster.restart(*stale).unwrap();
     assert_eq!(last_words(cluster.node(*stale).process()).await, said);
@@ -177,13 +178,13 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
     );
     cluster.wait_writable(*stale, "hall").await.unwrap();
 
-    // As the message says.
+    // Recover as the error message advises.
     let new = cluster.folder().join("recovered");
     let (from, into) = (node.data().to_str().unwrap(), new.to_str().unwrap());
     let recover = cluster.bare_cli(&["recover", from, "--into", into, "--accept-data-loss"]);
     let recovered = cli::run(recover, SOON).await.unwrap();
     assert_eq!(recovered.code, Some(0), "{}", recovered.stderr);
-    assert!(recovered.stderr.contains("leave the other nodes as they are"));
+    assert!(recovered.stderr.contains("leave the other nodes alone"));
     let (_alone, url) = start_elsewhere(cluster, *leader, &new, "");
     let room = eventually("the recovered node answers", SOON, async || {
         let answer = cluster.http().send(&url, Call::get("/v1/rooms/hall")).await?;
@@ -209,7 +210,7 @@ async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
         cluster.wait_writable(*away, "hall").await.unwrap();
     }
     purge(cluster, &[*stale, *away]).await;
-    // After this only their files say where the leader changed.
+    // After a restart, the nodes know the history of leader changes only from their files.
     for id in [*stale, *away] {
         cluster.terminate(id, SOON).await.unwrap();
         cluster.restart(id).unwrap();
@@ -278,7 +279,8 @@ async fn an_empty_node_under_a_removed_id_says_so_and_ends() {
     assert!(said.contains("node 3 was removed from the cluster"), "{said}");
 }
 
-/// Starts node `id` on this directory and on free ports. `others` is the rest of its `--initial-cluster`. Returns its URL too.
+/// Starts node `id` with this directory on free ports, and returns its process and URL. `others` is the rest of its
+/// `--initial-cluster`.
 fn start_elsewhere(cluster: &Cluster, id: u64, data: &Path, others: &str) -> (Process, String) {
     // No other test uses this cluster's addresses.
     let listeners = [(); 2].map(|()| TcpListener::bind((cluster.node(id).address().ip(), 0)).unwrap());

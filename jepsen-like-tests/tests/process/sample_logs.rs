@@ -1,11 +1,11 @@
-//! The logs to import: those in the folder that QUORATE_TEST_LOGS names, else an invented
-//! conversation in the same format, with everything odd that such logs hold.
+//! The IRC logs that tests import. They come from the folder named by QUORATE_TEST_LOGS. If that is not set, they are
+//! generated, with the oddities that real logs contain.
 
 use std::path::{Path, PathBuf};
 
 use quorate_torture::irc::{self, Line};
 
-/// Writes the sample into `folder` if there are no real logs, and answers with the files, in order.
+/// Returns the paths of the logs, sorted. Generates them in `folder` if there are no real logs.
 pub(crate) fn logs(folder: &Path) -> Vec<PathBuf> {
     let Some(named) = std::env::var_os("QUORATE_TEST_LOGS") else {
         println!("QUORATE_TEST_LOGS is not set: importing an invented conversation instead of real logs");
@@ -19,7 +19,7 @@ pub(crate) fn logs(folder: &Path) -> Vec<PathBuf> {
     files
 }
 
-/// Enough lines that an import takes several batches, so that a fault can come in the middle.
+/// Enough lines for an import to take several batches, so that a fault can happen in the middle.
 const LINES: usize = 4000;
 
 fn write_sample(folder: &Path) -> Vec<PathBuf> {
@@ -36,7 +36,7 @@ fn write_sample(folder: &Path) -> Vec<PathBuf> {
     names.iter().enumerate().map(write).collect()
 }
 
-/// Lines of file number `file`: the clock passes noon in the first and midnight in the second.
+/// Generates log number `file`. The timestamps pass noon in the first log and midnight in the second.
 fn conversation(file: usize) -> Vec<u8> {
     let nicks: [&[u8]; 9] = [
         b"ann",
@@ -67,7 +67,7 @@ fn conversation(file: usize) -> Vec<u8> {
     let begin_minutes = [10 * 60 + 30, 22 * 60 + 30, 1][file];
     let mut out = Vec::new();
     for line in 0..LINES {
-        // Steps of 7 and 11 are prime to the lengths, so that all combinations come up.
+        // The steps 7 and 11 are coprime to the lengths of the lists, so that every element is used.
         let guest = format!("guest-{file}-{}", line % 97);
         let nick = if line % 5 == 0 {
             guest.as_bytes()
@@ -80,7 +80,7 @@ fn conversation(file: usize) -> Vec<u8> {
             verbs[line * 7 % verbs.len()]
         );
         let minutes = (begin_minutes + line / 25) % (24 * 60);
-        // The first file's clock has twelve hours, as many logs' have.
+        // The first log uses a 12-hour clock, as many real logs do.
         let hours = if file == 0 {
             (minutes / 60 + 11) % 12 + 1
         } else {
@@ -125,7 +125,7 @@ fn conversation(file: usize) -> Vec<u8> {
     out
 }
 
-/// The sample is only worth importing while it holds what makes importing hard.
+/// The generated logs are useful only if they contain the cases that make importing hard.
 #[test]
 fn the_sample_holds_every_kind_of_line() {
     let logs: Vec<Vec<Line>> = (0..3).map(|file| irc::parse(&conversation(file))).collect();

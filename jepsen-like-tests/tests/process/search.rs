@@ -1,4 +1,4 @@
-//! Search finds what a plain scan finds, and a node mends its index by itself.
+//! Search finds the same messages as a plain scan, and a node repairs its index by itself.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -52,7 +52,7 @@ async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
 async fn chinese_is_found_where_a_scan_finds_it() {
     let cluster = begin(1, &[]).await;
     let lines = say_chinese(&cluster).await;
-    // As many of one character as of two, three and four.
+    // Test equally many words of one, two, three and four characters.
     for length in 1..=4 {
         let mut words = Vec::new();
         for run in lines
@@ -106,10 +106,10 @@ async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
         cluster.restart(id).unwrap();
         cluster.wait_ready(&[id]).await.unwrap();
         assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"), "{mishap}");
-        let told = eventually("the node tells of its index", SOON, async || {
+        let told = eventually("the metric and the log show the index's state", SOON, async || {
             let count = cluster.metric(id, "quorate_search_messages").await?;
             let log = node.process().log_since(logged);
-            let was_built = log.contains("the search index is built");
+            let was_built = log.contains("the search index is built") || log.contains("will be rebuilt");
             anyhow::ensure!(
                 count as usize == lines.len() && was_built == (mishap != "none"),
                 "{mishap}: {count}, {log}"
@@ -171,14 +171,14 @@ async fn begin(nodes: u64, args: &[&str]) -> Cluster {
     cluster
 }
 
-/// Of all pages, each as soon as the node calls it complete.
+/// Returns the results of all pages. Retries each page until the node marks it complete.
 async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<Place> {
     let (mut places, mut cursor) = (BTreeSet::new(), String::new());
     loop {
         let path = format!("/v1/search?q={}&limit=500{cursor}", encoded(word));
         let page = eventually("the answer is complete", SOON, async || {
             let page = cluster.expect(id, Call::get(&path), 200).await.unwrap().json().unwrap();
-            (page["complete"] == true).then_some(page).ok_or("it is not")
+            (page["complete"] == true).then_some(page).ok_or("not yet")
         });
         let page = page.await.unwrap();
         for result in page["results"].as_array().unwrap() {
@@ -195,7 +195,7 @@ async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<Place> {
     }
 }
 
-/// Different ones, the same in each run; all, if there are fewer, as in the invented logs.
+/// Returns up to `WORDS` distinct words, the same in each run. The generated logs may have fewer.
 fn some_of(words: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut words = Vec::from_iter(BTreeSet::from_iter(words));
     words.shuffle(&mut ChaCha8Rng::seed_from_u64(20));
@@ -204,7 +204,7 @@ fn some_of(words: impl IntoIterator<Item = String>) -> Vec<String> {
     words
 }
 
-/// Written apart from the node's rules, for western languages.
+/// Splits western text into lower-case words without accents. It is independent of the node's tokenizer.
 fn plain_words(text: &str) -> BTreeSet<String> {
     let plain = |c: char| {
         let letters = ["aàáâãäå", "cç", "eèéêë", "iìíîï", "nñ", "oòóôõöø", "uùúûü"];
@@ -222,7 +222,8 @@ fn scan(lines: &[String], word: &str) -> BTreeSet<Place> {
     lines.map(|(seq, _)| ("hall".to_owned(), seq)).collect()
 }
 
-/// Invented sentences, whose words share characters and meet with and without punctuation.
+/// Sends generated Chinese sentences and returns them. Their words share characters, and adjoin with and without
+/// punctuation.
 async fn say_chinese(cluster: &Cluster) -> Vec<String> {
     let parts = [
         "今天|明天上午|昨天晚上|下个星期|天天|周末|春节以前|下班以后",

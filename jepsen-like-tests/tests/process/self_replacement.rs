@@ -1,4 +1,4 @@
-//! `--replace-if-empty`: a node that is started again with the same settings and an empty directory, as a pod is.
+//! `--replace-if-empty`: a node restarts with the same settings and an empty directory, as a Kubernetes pod may.
 
 use quorate_torture::cluster::{Cluster, JOIN_TIMEOUT};
 use quorate_torture::http::Call;
@@ -7,7 +7,7 @@ use quorate_torture::wait::eventually;
 use crate::backup::{quorate, text};
 use crate::{CLUSTER_VERSION, SOON};
 
-/// Waits until exactly these nodes are members, and all of them vote and are current.
+/// Waits until exactly these nodes are members, and all of them are voters and up to date.
 async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
     eventually("the voters are as expected", JOIN_TIMEOUT, async || {
         supervise(cluster);
@@ -23,7 +23,7 @@ async fn expect_voters(cluster: &Cluster, expected: [u64; 3]) {
     .unwrap();
 }
 
-/// Starts node 2 again if it has ended, as a kubelet does.
+/// Restarts node 2 if it has exited, as a kubelet does.
 fn supervise(cluster: &Cluster) {
     if !cluster.node(2).process().runs() {
         cluster.restart(2).unwrap();
@@ -59,13 +59,13 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     cluster.restart(3).unwrap();
     expect_voters(&cluster, [1, 3, 102]).await;
 
-    // With its data it keeps its id.
+    // A node that still has its data keeps its id.
     cluster.terminate(2, SOON).await.unwrap();
     cluster.restart(2).unwrap();
     cluster.wait_ready(&[2]).await.unwrap();
     expect_voters(&cluster, [1, 3, 102]).await;
 
-    // It loses its data again, and starts while no other node can tell it.
+    // The node loses its data again, and starts while no peer is running to tell it that its id is taken.
     lose_disk(&cluster, 2).await;
     cluster.kill_together(&[1, 3]).await.unwrap();
     cluster.restart(2).unwrap();
@@ -79,7 +79,8 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
     expect_voters(&cluster, [1, 3, 202]).await;
     cluster.expect(2, Call::get("/v1/rooms/hall"), 200).await.unwrap();
 
-    // An operator removes it. No member has its address now, so it has to learn that each of its ids is spent.
+    // An operator removes the node. No member then has its address, so the node must find out that each of its earlier
+    // ids is used up.
     lose_disk(&cluster, 2).await;
     eventually("the node is removed", SOON, async || {
         let answer = cluster.ask_remove(1, 202).await?;
@@ -100,7 +101,7 @@ async fn a_node_with_a_new_id_takes_its_own_again_when_the_others_begin_with_a_b
     let place = cluster.folder().join("backups");
     quorate(&cluster, &["backup", "create", text(&place)], 0).await;
 
-    // The operator forgets node 3, from which node 2 learns that its id is taken.
+    // The operator forgets to wipe node 3, so node 2 learns from it that its id is taken.
     lose_disk(&cluster, 1).await;
     lose_disk(&cluster, 2).await;
     cluster.restart(2).unwrap();

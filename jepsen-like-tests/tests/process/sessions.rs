@@ -1,5 +1,5 @@
-//! Accounts enforced on a real cluster: who signed in at one node is known to all, also when nodes die and logs
-//! are cut; and whose session has ended is refused by all, streams included.
+//! Authentication on a real cluster. A session created at one node is valid on all nodes, even when nodes die and logs
+//! are purged. An ended session is refused by all nodes, and its streams are closed.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -20,19 +20,19 @@ use crate::SOON;
 const ROOT_TOKEN: &str = "root-0123456789-0123456789-0123456789";
 const PASSWORD: &str = "correct horse battery staple";
 const STREAM: &str = "/v1/rooms/hall/stream";
-/// Well before a stream would ask by itself, which it does every 10 s.
+/// Well below the 10 s after which a stream checks its session again by itself.
 const AT_ONCE: Duration = Duration::from_secs(5);
-/// A command may go on asking for as long as its own time-out, 30 s.
+/// Longer than the 30 s for which a command retries by default.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 
-/// A cluster that enforces accounts, and the folder of root's token.
+/// A cluster with `--auth on`, and the folder that holds the root token file.
 struct Guarded {
     cluster: Cluster,
     folder: TempDir,
 }
 
 impl Guarded {
-    /// With user ann, who has a password, and the public room `hall`.
+    /// Starts a cluster with the public room `hall` and the user ann, who has a password.
     async fn start(args: &[&str]) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("root-token");
@@ -53,8 +53,8 @@ impl Guarded {
         self.cluster.expect(node, call, status).await.unwrap()
     }
 
-    /// Ann's new token. The nodes may still be agreeing on a version that has sessions, and verify one password
-    /// at a time.
+    /// Signs in as ann and returns the token. Retries, because the cluster version may not support sessions yet, and a
+    /// node verifies only one password at a time.
     async fn sign_in(&self, node: u64, password: &str) -> String {
         let body = json!({ "user": "ann", "password": password });
         let answer = eventually("ann is signed in", SOON, async || {
@@ -69,14 +69,14 @@ impl Guarded {
         session["token"].as_str().unwrap().to_owned()
     }
 
-    /// The node reads and writes for the holder of the token.
+    /// Checks that the node accepts the token for a read and a write.
     async fn expect_known(&self, node: u64, token: &str) {
         self.expect(node, by(token, Call::get("/v1/rooms")), 200).await;
         let sent = self.expect(node, by(token, say("hello")), 201).await;
         assert_eq!(sent.json().unwrap()["sender"], "ann", "node {node}");
     }
 
-    /// Every node refuses the token, at its first request.
+    /// Checks that every node refuses the token, starting with the first request.
     async fn expect_refused_everywhere(&self, token: &str) {
         for node in self.cluster.ids() {
             for call in [
@@ -91,7 +91,7 @@ impl Guarded {
         }
     }
 
-    /// A stream on every node, each past its first event.
+    /// Opens a stream on every node and reads its first bookmark.
     async fn streams(&self, token: &str) -> Vec<Stream> {
         let mut streams = Vec::new();
         for node in self.cluster.ids() {
@@ -112,7 +112,7 @@ impl Guarded {
             command.env("QUORATE_TOKEN", token);
         }
         let mut child = command.stdin(Stdio::piped()).spawn().unwrap();
-        // A command that reads nothing may have ended by now.
+        // A command that does not read its input may have exited already.
         let _ = child.stdin.take().unwrap().write_all(input.as_bytes()).await;
         finish(child, COMMAND_TIMEOUT).await.unwrap()
     }
@@ -165,13 +165,13 @@ async fn a_session_is_good_on_every_node_whatever_happens_to_them_until_it_ends(
         guarded.expect_known(node, &token).await;
     }
 
-    // Over at one node is over at all, from the first request on; the other session stays.
+    // Signing out at one node takes effect on all nodes at once. The other session stays valid.
     guarded
         .expect(3, by(&token, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
         .await;
     guarded.expect_refused_everywhere(&token).await;
     guarded.expect_known(2, &during).await;
-    // Each node was asked for a write that it refused; none of them has happened.
+    // None of the refused writes was applied.
     let page = guarded
         .expect(
             1,
@@ -198,7 +198,7 @@ async fn open_streams_end_on_every_node_with_their_session() {
         .expect(2, by(&first, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
         .await;
     for stream in &mut of_first {
-        assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "no last words");
+        assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "the stream must end without another event");
     }
     guarded.expect(1, by(&second, say("for those who are left")), 201).await;
     for stream in &mut of_second {
@@ -206,13 +206,13 @@ async fn open_streams_end_on_every_node_with_their_session() {
         assert_eq!(event.data["text"], "for those who are left");
     }
 
-    // A new password leaves the session that changes it, and no other.
+    // Changing the password ends all sessions except the one that changed it.
     let third = guarded.sign_in(3, PASSWORD).await;
     let mut of_third = guarded.streams(&third).await;
     let patch = Call::new(Method::PATCH, "/v1/users/ann").json(&json!({ "password": "another one" }));
     guarded.expect(1, by(&third, patch), 200).await;
     for stream in &mut of_second {
-        assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "no last words");
+        assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "the stream must end without another event");
     }
     guarded.expect_refused_everywhere(&second).await;
     guarded.expect(2, by(&third, say("still here")), 201).await;
@@ -225,7 +225,7 @@ async fn open_streams_end_on_every_node_with_their_session() {
     guarded.sign_in(2, "another one").await;
 }
 
-/// Nobody has to ask: the cluster notices by its own clock, and the streams end.
+/// The session expires by the cluster's clock and its streams end, without any request.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_session_expires_by_the_clusters_clock() {
     let guarded = Guarded::start(&["--session-ttl", "2s"]).await;
@@ -233,7 +233,7 @@ async fn a_session_expires_by_the_clusters_clock() {
     let mut streams = guarded.streams(&token).await;
     for stream in &mut streams {
         while let Some(event) = stream.next(SOON).await.unwrap() {
-            assert_eq!(event.name, "bookmark", "no last words");
+            assert_eq!(event.name, "bookmark", "only bookmarks may precede the end");
         }
     }
     guarded.expect_refused_everywhere(&token).await;
@@ -256,7 +256,7 @@ async fn the_command_line_signs_in_and_out() {
     assert_eq!((wrong.code, wrong.stdout.as_str()), (Some(1), ""), "{wrong:?}");
     assert!(!wrong.stderr.contains("alice's"), "{wrong:?}");
     assert_eq!(guarded.cli(&["login", "bob"], None, "").await.code, Some(2));
-    // A token that has ended does not stand in the way of a new one.
+    // An invalid token in the environment does not prevent a login.
     let stale = format!("qst_{}", "0".repeat(64));
     let signed_in = eventually("bob is signed in", SOON, async || {
         let output = guarded
@@ -292,7 +292,7 @@ async fn the_command_line_signs_in_and_out() {
     assert_eq!(guarded.cli(&["logout"], Some(&token), "").await.code, Some(1));
 }
 
-/// It asks to be taken in as root: the nodes have his token.
+/// The new node authenticates its join request with the root token, which every node has.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_joins_a_cluster_that_enforces_accounts() {
     let guarded = Guarded::start(&[]).await;
@@ -315,10 +315,11 @@ async fn a_node_joins_a_cluster_that_enforces_accounts() {
     guarded.expect_known(4, &token).await;
 }
 
-/// Without accounts anyone who reaches a node is its administrator, so it hides.
+/// Without authentication, anyone who reaches a node is its administrator. So the node refuses to listen on a public
+/// address.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_accounts_or_without_roots_token_does_not_open_its_door() {
-    // Not started: only its command line is wanted.
+    // The cluster only provides the binary and a folder. The node under test is not part of it.
     let guarded = Guarded::start(&[]).await;
     let data = guarded.folder.path().join("node");
     let serve = |more: &[&str]| {

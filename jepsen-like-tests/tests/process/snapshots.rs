@@ -1,5 +1,5 @@
-//! The log is bounded: a node that needs more of it than there still is catches up by a snapshot,
-//! whatever happens to it meanwhile.
+//! The log is bounded. A node that needs purged entries catches up from a snapshot, even if it is killed during the
+//! transfer.
 
 use std::sync::Arc;
 
@@ -12,12 +12,12 @@ use reqwest::Method;
 
 use crate::SOON;
 
-/// The least that a node accepts.
+/// The smallest log limit that a node accepts.
 pub(crate) const LOG_BYTES_MAX: u64 = 1 << 20;
 pub(crate) const LOG_ARGS: [&str; 2] = ["--log-bytes-max", "1048576"];
-/// Many times the log that is kept, so that a snapshot travels in many pieces.
+/// Many times the log limit, so that a snapshot is sent in many pieces.
 const ARCHIVE_BYTES: u64 = 12 << 20;
-/// The newest entries of the log are kept, however large; so many small ones come after the large ones.
+/// The number of small entries to write after the large ones, because the newest entries are kept whatever their size.
 const ENOUGH_ENTRIES: u64 = 500;
 
 /// Takes a snapshot on each of the nodes and waits until their logs are short.
@@ -38,9 +38,9 @@ pub(crate) async fn purge(cluster: &Cluster, ids: &[u64]) {
     }
 }
 
-/// Waits until the node has received something of a snapshot since its last start.
+/// Waits until the node has received snapshot data since its last start.
 async fn wait_received(cluster: &Cluster, id: u64) {
-    eventually("it comes by snapshot", SOON, async || {
+    eventually("the node receives a snapshot", SOON, async || {
         let received = cluster.metric(id, "quorate_snapshot_received_bytes_total").await;
         match received.map_err(|error| error.to_string())? {
             0.0 => Err(format!("node {id} has received none")),
@@ -62,7 +62,7 @@ async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
     chat.wait_acknowledged(ENOUGH_ENTRIES, SOON).await.unwrap();
     purge(&cluster, &[1, 2, 3]).await;
 
-    // The transfer stops in the middle and the receiver dies there; and again when a new one came further.
+    // Interrupt the transfer and kill the receiver, twice. The second transfer gets further than the first.
     chat.history.fault("add", Some(4));
     cluster.prepare_new(&Newcomer::new(4)).await.unwrap();
     for bytes in [ARCHIVE_BYTES / 8, ARCHIVE_BYTES / 4] {
@@ -82,7 +82,7 @@ async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
     chat.wait_acknowledged(50, SOON).await.unwrap();
     load.stop().await.unwrap();
 
-    // Killed again, it has what it had.
+    // The node keeps the received data when it is killed again.
     cluster.kill(4).await.unwrap();
     cluster.restart(4).unwrap();
     cluster.wait_all_ready().await.unwrap();
@@ -90,7 +90,7 @@ async fn a_new_node_catches_up_by_snapshot_though_it_is_killed_on_the_way() {
     assert!(verdict.acknowledged >= 150, "too little happened: {verdict}");
 }
 
-/// While a learner is on its way, nobody else comes or goes.
+/// Checks that no node can be added or removed while a learner is catching up.
 async fn nothing_else_can_be_changed(cluster: &Cluster) {
     let second = Call::post("/v1/cluster/nodes", &cluster.registration(&Newcomer::new(5), None));
     let refused = cluster.expect(2, second, 409).await.unwrap();
@@ -121,7 +121,7 @@ async fn a_follower_that_missed_what_was_purged_catches_up_by_snapshot() {
     chat.wait_acknowledged(50, SOON).await.unwrap();
     load.stop().await.unwrap();
 
-    // What it received is as durable as what it wrote.
+    // A received snapshot must be as durable as the node's own writes.
     cluster.kill_together(&cluster.ids()).await.unwrap();
     cluster.start_all().unwrap();
     cluster.wait_all_ready().await.unwrap();

@@ -1,4 +1,4 @@
-//! A room's stream can be cut anywhere and resumed on any node: each message comes once, in order.
+//! A room's stream can be interrupted anywhere and resumed on any node. Each message is delivered once, in order.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +28,7 @@ fn resume_after(id: &Option<String>) -> Call {
     }
 }
 
-/// The last place in the stream and everything delivered so far.
+/// The last event id and all messages delivered so far.
 #[derive(Default)]
 struct Reader {
     last_id: Option<String>,
@@ -36,8 +36,8 @@ struct Reader {
 }
 
 impl Reader {
-    /// Reads at most `count` messages from the node, then hangs up. Ends early when the stream ends
-    /// and while the node knows no leader; anything else is an error.
+    /// Reads up to `count` messages from the node and disconnects. Returns early if the stream ends or the node knows
+    /// no leader. Any other failure is an error.
     async fn read(&mut self, cluster: &Cluster, node: u64, count: usize) -> Result<()> {
         let url = cluster.node(node).url();
         let opened = Stream::open(cluster.http(), &url, resume_after(&self.last_id)).await?;
@@ -56,7 +56,7 @@ impl Reader {
                     .push((seq_of(&event), event.data["text"].as_str().unwrap().to_owned()));
                 wanted -= 1;
             }
-            // Every event is a place to resume from.
+            // A stream can be resumed after any event.
             self.last_id = Some(event.id.expect("every event has a position"));
         }
         Ok(())
@@ -70,7 +70,7 @@ async fn a_stream_goes_from_node_to_node_while_the_leader_dies() {
     let load = Load::start(&chat, &cluster.ids(), 2, 0);
 
     let mut reader = Reader::default();
-    // Cut after one, after two, after three, … in turn, on one node after the other.
+    // Disconnect after 1, 2, 3, … messages, and resume on the next node each time.
     let cuts = [1, 2, 3, 5, 8, 13];
     let nodes = cluster.ids();
     let mut killed = None;
@@ -95,7 +95,7 @@ async fn a_stream_goes_from_node_to_node_while_the_leader_dies() {
     cluster.wait_all_ready().await.unwrap();
     chat.judge().await.unwrap();
 
-    // The rest, up to the last message, from the node that was dead.
+    // Read the remaining messages from the restarted node.
     let position = cluster
         .expect(killed, Call::get("/v1/rooms"), 200)
         .await
@@ -128,7 +128,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
             .unwrap();
         last += 1;
     }
-    // The messages of a batch are one change: a cut must be possible between them all the same.
+    // The messages of a batch are one change, but a stream must still be resumable between them.
     let batch: Vec<Value> = (0..10).map(|number| json!({ "text": format!("b{number}") })).collect();
     let path = format!("{}/batch", messages("hall"));
     let sent = cluster
@@ -141,7 +141,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
         whole_room(&cluster, node, "hall", &position).await.unwrap();
     }
 
-    // Every node gives every message the same place.
+    // A message has the same event id on every node.
     let mut ids: Vec<Vec<String>> = Vec::new();
     for node in cluster.ids() {
         let mut stream = open(&cluster, node, Call::get(format!("{PATH}?after=0"))).await;
@@ -176,7 +176,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
             assert_eq!(seq_of(&event), seq + 1, "after seq {seq} on node {node}");
         }
     }
-    // After the last message, and from now, the next one is the next one.
+    // Streams that start after the last message, or at the present, deliver the next new message first.
     let mut streams = vec![
         open(&cluster, 2, resume_after(&ids[0].last().cloned())).await,
         open(&cluster, 3, Call::get(format!("{PATH}?after={last}"))).await,
@@ -193,13 +193,13 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
     }
 }
 
-/// A stream says where it is even when nothing happens, and that place can be resumed from.
+/// An idle stream sends bookmarks, and a client can resume from them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bookmark_is_a_place_to_resume_from() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let mut stream = open(&cluster, 1, Call::get(PATH)).await;
-    // Promised at least every 15 s.
+    // The API promises a bookmark at least every 15 s.
     let bookmark = stream
         .next_named("bookmark", Duration::from_secs(16))
         .await

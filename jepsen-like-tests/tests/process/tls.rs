@@ -1,4 +1,4 @@
-//! Encrypted connections: a running cluster that changes to them, and a node with somebody else's certificate.
+//! TLS: a running cluster switches to it, and a node with the wrong certificate is refused.
 
 mod rotation;
 
@@ -23,7 +23,7 @@ use serde_json::json;
 
 use crate::SOON;
 
-/// Certificates for the nodes of a cluster, in a folder of their own.
+/// Creates certificates for the cluster's nodes in a new folder, and returns the folder.
 async fn certificates(cluster: &Cluster, name: &str) -> PathBuf {
     let dir = cluster.folder().join(name);
     let nodes = cluster.ids().into_iter();
@@ -37,7 +37,7 @@ async fn certificates(cluster: &Cluster, name: &str) -> PathBuf {
     dir
 }
 
-/// The nodes of a cluster, started anew with other options over the same data.
+/// The nodes of a cluster, restarted with different options on the same data.
 struct Nodes {
     cluster: Arc<Cluster>,
     peers: BTreeMap<u64, String>,
@@ -66,7 +66,7 @@ impl Nodes {
         }
     }
 
-    /// `certs`: whose certificate it shows.
+    /// Restarts node `id` with the certificate of node `of` from the folder `certs`.
     async fn restart(&mut self, id: u64, scheme: &str, certs: &Path, of: u64, more: &[&str]) {
         match self.started.remove(&id) {
             Some(process) => {
@@ -79,7 +79,7 @@ impl Nodes {
         let file = |name: String| certs.join(name).display().to_string();
         let (cert, key) = (file(format!("node-{of}.crt")), file(format!("node-{of}.key")));
         let listed = self.peers.iter().map(|(other, peer)| {
-            // Only its own entry has to be right.
+            // Only the node's own entry has to be correct.
             format!("{other}={peer}={scheme}://{}", self.cluster.node(*other).address())
         });
         let mut args = vec!["serve".to_owned()];
@@ -119,7 +119,7 @@ impl Nodes {
     }
 }
 
-/// Sends one message after the other over TLS, each until it is acknowledged; how many.
+/// Sends messages over TLS until `stop` is set, retrying each until it is acknowledged. Returns their number.
 async fn write(http: &Http, urls: &[String], stop: &AtomicBool) -> u64 {
     let mut number = 0;
     while !stop.load(Ordering::Relaxed) {
@@ -149,7 +149,7 @@ async fn a_running_cluster_changes_to_tls_node_by_node() {
     let ids = cluster.ids();
     let mut nodes = Nodes::of(cluster.clone()).await;
 
-    // Both, while clients and the other nodes have no TLS yet.
+    // First accept both TLS and plain connections, because clients and the other nodes do not use TLS yet.
     let load = Load::everywhere(&chat, 4, 1);
     for id in &ids {
         nodes.restart(*id, "http", &certs, *id, &["--tls-optional"]).await;
@@ -161,7 +161,7 @@ async fn a_running_cluster_changes_to_tls_node_by_node() {
     let verdict = chat.judge().await.unwrap();
     assert!(verdict.acknowledged >= 150, "too little happened: {verdict}");
 
-    // Only TLS. The clients have changed before.
+    // Then accept only TLS. The clients have already switched.
     let urls: Vec<String> = ids
         .iter()
         .map(|id| format!("https://{}", cluster.node(*id).address()))
@@ -223,16 +223,16 @@ async fn a_node_with_anothers_certificate_is_refused_and_one_whose_files_hang_st
         .await
         .unwrap();
     }
-    // Its own certificate lets it in.
+    // With its own certificate, the node is accepted.
     nodes.restart(3, "https", &own, 3, &[]).await;
     nodes.wait_ready(cluster.http(), 3, "https").await;
 
-    // A disk that hangs under its certificate does not keep it from ending: here a pipe into which nobody writes.
+    // The node must exit even if reading its certificate hangs. A pipe that is never written simulates a hanging disk.
     let file = own.join("node-3.crt");
     std::fs::remove_file(&file).unwrap();
     mkfifo(&file, Mode::S_IRUSR | Mode::S_IWUSR).unwrap();
     let _pipe = eventually("the node reads it", SOON, async || {
-        // Fails as long as nobody reads.
+        // This fails until the node has opened the pipe for reading.
         OpenOptions::new().write(true).custom_flags(O_NONBLOCK).open(&file)
     })
     .await

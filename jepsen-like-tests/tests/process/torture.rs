@@ -1,4 +1,4 @@
-//! `torture` as a whole: a short run with faults of three kinds, and what its exit codes say.
+//! End-to-end tests of `torture`: a short run with three kinds of faults, and the exit codes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -22,16 +22,16 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use tokio::sync::watch;
 
-/// Time for three faults of each of three kinds and the quiet times between, also on a busy machine.
+/// Enough time for three faults of each of three kinds and the pauses between them, even on a busy machine.
 const SMOKE_SECONDS: u64 = 45;
 
-/// The simplest faults, made by what every cluster can do.
+/// Simple faults that any test cluster supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Simple {
     Kill,
     Pause,
     Partition,
-    /// Cannot be made anywhere.
+    /// A fault that is never permitted.
     Forbidden,
 }
 
@@ -104,7 +104,7 @@ fn settings(out: &Path, faults: &[Simple], seconds: u64) -> Settings {
         seconds,
         seed: 7,
         clients: 2,
-        // Of three nodes one may be broken at a time.
+        // A cluster of three nodes tolerates one faulty node at a time.
         faults_at_once: 1,
         every_ms: 500,
         tls: false,
@@ -124,7 +124,7 @@ async fn parts(workloads: Vec<Box<dyn Workload>>, faults: &[Simple]) -> Parts {
     }
 }
 
-/// Three kinds of faults, each three times, under all workloads of rooms.
+/// Injects three kinds of faults, three times each, under all room workloads.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_run_with_faults_passes_and_leaves_a_report() {
     let folder = tempfile::tempdir().unwrap();
@@ -151,10 +151,10 @@ async fn a_run_with_faults_passes_and_leaves_a_report() {
     assert!(result["faults"]["kill"]["times"].as_u64().unwrap() >= 3, "{result}");
     assert!(folder.path().join("node-3.log").is_file());
 
-    // The history alone says the same.
+    // Checking the saved history gives the same verdict.
     let history = folder.path().join("history.jsonl");
     assert_eq!(torture(&["check", path(&history)]).await.code, Some(0));
-    // A message that was acknowledged and is in no node's room in the end is found.
+    // The checker detects an acknowledged message that is missing from the final state.
     let events = history::read_file(&history).unwrap();
     let broken = folder.path().join("broken.jsonl");
     std::fs::write(&broken, lines(&without_one_message(events))).unwrap();
@@ -163,14 +163,14 @@ async fn a_run_with_faults_passes_and_leaves_a_report() {
     assert!(checked.stdout.contains("lost: "), "{}", checked.stdout);
 }
 
-/// The workloads of this kind, whatever others there are.
+/// Returns only the workloads that send messages to rooms.
 fn rooms() -> Vec<Box<dyn Workload>> {
     let mut all = workloads::all();
     all.retain(|workload| ["append", "sends", "batches"].contains(&workload.name()));
     all
 }
 
-/// Takes the first acknowledged message of a room out of what the nodes have in the end.
+/// Removes the first acknowledged message of a room from the nodes' final reads.
 fn without_one_message(mut events: Vec<Event>) -> Vec<Event> {
     let acknowledged = |event: &Event| event.f == history::SEND && event.seq == Some(1);
     let room = events.iter().find(|event| acknowledged(event)).unwrap().key.clone();
@@ -213,7 +213,7 @@ async fn a_fault_that_cannot_be_made_makes_a_run_inconclusive() {
     );
 }
 
-/// A workload whose checker always finds something.
+/// A workload whose client always fails and whose checker always finds a violation.
 struct Doomed;
 
 #[async_trait]
@@ -262,7 +262,7 @@ impl Checker for Finds {
     }
 }
 
-/// Also: a run that is told to stop ends early, and still heals, drains and reports.
+/// Also checks that a stopped run ends early, but still heals, drains and reports.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_violation_or_a_broken_contract_fails_a_run_that_was_stopped_early() {
     let folder = tempfile::tempdir().unwrap();
@@ -302,7 +302,7 @@ async fn torture(args: &[&str]) -> cli::Output {
     cli::run(cli::command(&binary, args), crate::SOON).await.unwrap()
 }
 
-/// As at a terminal: the signal goes to the whole group of processes.
+/// Sends SIGINT to the whole process group, as a terminal does.
 #[tokio::test]
 async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
     let folder = tempfile::tempdir().unwrap();
@@ -318,7 +318,7 @@ async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
         "--out",
     ];
     let mut command = cli::command(&binary, &[&args[..], &[path(folder.path())]].concat());
-    // Settings of the environment do not get through, but this one is meant.
+    // `cli::command` does not pass on `QUORATE_` variables, but the run needs this one.
     if let Some(product) = std::env::var_os("QUORATE_BIN") {
         command.env("QUORATE_BIN", product);
     }

@@ -1,4 +1,4 @@
-//! Nobody reads what a node logs: a terminal that was stopped, a collector that hangs. The node serves on.
+//! A node keeps serving while its log output is not read, as with a stopped terminal or a hanging log collector.
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Read, Write};
@@ -27,11 +27,11 @@ async fn a_leader_serves_on_while_nobody_reads_what_it_logs() {
     cluster.wait_ready(&[unread]).await.unwrap();
     assert_eq!(cluster.transfer(unread, Some(unread)).await.unwrap(), unread);
 
-    // Each write leaves some lines. It would be the last one if the node waited for its log.
+    // Each write logs some lines. If logging blocked, the writes would stop once the pipe is full.
     eventually("lines are dropped", SOON, async || {
         cluster.wait_writable(unread, "hall").await?;
         let dropped = cluster.metric(unread, "quorate_stderr_lines_dropped_total").await?;
-        ensure!(dropped > 0.0, "none was");
+        ensure!(dropped > 0.0, "no line was dropped");
         Ok(())
     })
     .await
@@ -39,9 +39,9 @@ async fn a_leader_serves_on_while_nobody_reads_what_it_logs() {
     assert_eq!(cluster.transfer(unread, Some(unread)).await.unwrap(), unread);
     cluster.wait_writable(unread, "hall").await.unwrap();
 
-    // Read again, the log says that there is a gap.
+    // Once the pipe is read again, the log reports the dropped lines.
     let mut lines = Vec::new();
-    eventually("the gap is told", SOON, async || {
+    eventually("the gap is reported", SOON, async || {
         read_what_there_is(&mut pipe, &mut lines);
         let told = String::from_utf8_lossy(&lines).contains("log lines were dropped");
         ensure!(told, "{} bytes do not say so", lines.len());
@@ -75,13 +75,14 @@ async fn a_node_that_cannot_go_on_ends_though_nobody_reads_why() {
     assert_eq!(status.code(), Some(1), "{status}");
 }
 
-/// There is no end: this test itself could write.
+/// Reads until the pipe is empty. End-of-file never comes, because the test has the pipe open for writing too.
 fn read_what_there_is(pipe: &mut File, lines: &mut Vec<u8>) {
     let end = pipe.read_to_end(lines).unwrap_err();
     assert_eq!(end.kind(), ErrorKind::WouldBlock);
 }
 
-/// The test holds it open for reading, too, and does not read. The kernel then keeps usually 64 KiB.
+/// Replaces the node's log file with a pipe that the test holds open without reading. The kernel usually buffers 64
+/// KiB.
 fn pipe_in_place_of_log(cluster: &Cluster, id: u64) -> Result<File> {
     let node = cluster.node(id);
     let path = node.process().log_path();

@@ -1,5 +1,5 @@
-//! A rolling upgrade under load. The cluster stays at the version of its oldest node, rises by itself
-//! when the last one is upgraded, and takes back nobody whose build is too old from then on.
+//! A rolling upgrade under load. The cluster stays at the version of its oldest node, and raises its version when the
+//! last node is upgraded. After that it refuses nodes whose build is too old.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -14,7 +14,8 @@ use tempfile::TempDir;
 
 use crate::{CLUSTER_VERSION, SOON};
 
-/// Which build a node plays that starts from now on: a file that all nodes read at their start.
+/// A configuration file that all nodes read at start. It decides whether a starting node acts as an older or a newer
+/// build.
 struct Build {
     folder: TempDir,
 }
@@ -52,12 +53,12 @@ async fn assert_states_are_equal(cluster: &Cluster) {
     assert!(equal && nodes.len() == 3 && verified["agree"] == true, "{verified}");
 }
 
-/// What only version 2 has is refused, and these nodes are named as the reason.
+/// Checks that a feature of version 2 is refused, and that the refusal names exactly the `older` nodes.
 async fn assert_held_back_by(cluster: &Cluster, older: &[u64]) {
     let body = json!({
         "id": 9, "client_url": "http://127.9.9.9:9001", "peer_addr": "127.9.9.9:9002", "replaces": 2,
     });
-    // A node that is slow to answer is named without its build.
+    // Retry while a node is slow to respond, because the refusal then does not name its build.
     let told = eventually("every node says what it supports", SOON, async || {
         let refused = cluster.send(1, Call::post("/v1/cluster/nodes", &body)).await;
         let told = refused.map_err(|error| error.to_string())?.to_string();
@@ -121,7 +122,7 @@ async fn a_rolling_upgrade_raises_the_version_at_its_end_and_there_is_no_way_bac
     .unwrap();
     assert_states_are_equal(&cluster).await;
 
-    // Back to the older build with one node: it says why not, and the others go on.
+    // Downgrade one node. It exits with the reason, and the other nodes keep working.
     let leader = cluster.leader().await.unwrap();
     let back = cluster.others(leader)[0];
     chat.history.fault("downgrade", Some(back));

@@ -1,5 +1,5 @@
-//! Sends over WebSockets while the leader dies: the sockets on the other nodes stay, every send is answered with its
-//! outcome, and whoever repeats what he does not know under its client_id has each message in the room once.
+//! Clients send over WebSockets while the leader dies. Sockets on the other nodes stay open, and every send on them
+//! gets a response. Retrying a send of unknown outcome with the same `client_id` stores the message once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,20 +17,20 @@ use tokio_tungstenite::{WebSocketStream, client_async};
 
 use crate::SOON;
 
-/// Of each client.
+/// The number of messages that each client sends.
 const MESSAGES: usize = 400;
 const IN_FLIGHT: usize = 16;
 
 struct Client {
     cluster: Arc<Cluster>,
     name: String,
-    /// Where it connects, in turn.
+    /// The nodes that the client connects to, in turn.
     nodes: Vec<u64>,
-    /// Acknowledgements of all clients.
+    /// The number of acknowledgements, summed over all clients.
     acknowledged: Arc<AtomicU64>,
 }
 
-/// What a client has seen.
+/// The observations of one client.
 #[derive(Default)]
 struct Seen {
     /// The seq of each text.
@@ -43,24 +43,24 @@ struct Seen {
 impl Client {
     async fn run(self) -> Result<Seen> {
         let mut seen = Seen::default();
-        let mut patience = Patience::new("a socket", SOON);
+        let mut patience = Patience::new("a socket opens", SOON);
         let mut left: BTreeSet<usize> = (0..MESSAGES).collect();
         while !left.is_empty() {
             let node = self.nodes[seen.connections % self.nodes.len()];
             seen.connections += 1;
             match open(&self.cluster, node).await {
                 Ok(stream) => {
-                    patience = Patience::new("a socket", SOON);
+                    patience = Patience::new("a socket opens", SOON);
                     self.use_up(stream, &mut left, &mut seen).await?;
                 }
-                // A node that is dead is passed over.
+                // Skip a dead node.
                 Err(error) => patience.again(error).await?,
             }
         }
         Ok(seen)
     }
 
-    /// Until all is acknowledged or the connection is lost.
+    /// Sends the remaining messages until all are acknowledged or the connection is lost.
     async fn use_up(
         &self,
         mut stream: WebSocketStream<TcpStream>,
@@ -86,7 +86,7 @@ impl Client {
             }
             let text = match tokio::time::timeout(SOON, stream.next())
                 .await
-                .context("nothing was heard")?
+                .context("no frame arrived")?
             {
                 Some(Ok(Message::Text(text))) => text,
                 Some(Ok(Message::Close(_)) | Err(_)) | None => return Ok(()),
@@ -113,7 +113,7 @@ impl Client {
     }
 }
 
-/// A socket that has said hello.
+/// Opens a socket and reads its hello frame.
 async fn open(cluster: &Cluster, node: u64) -> Result<WebSocketStream<TcpStream>> {
     let address = cluster.node(node).address();
     let socket = TcpStream::connect(address).await?;
@@ -131,7 +131,7 @@ async fn a_killed_leader_loses_and_doubles_nothing_and_the_other_sockets_stay() 
     let leader = cluster.leader().await.unwrap();
     let others = cluster.others(leader);
     let acknowledged = Arc::new(AtomicU64::new(0));
-    // Two on the leader, who go on at the others, and one on each of those, who stay.
+    // Two clients start on the leader and move to the followers. Each follower also has one client that stays.
     let clients = [
         vec![leader, others[0], others[1]],
         vec![leader, others[1], others[0]],
@@ -202,7 +202,7 @@ async fn a_terminated_node_answers_what_it_was_asked_and_says_goodbye() {
     let (status, code) = tokio::join!(cluster.terminate(node, SOON), tokio::time::timeout(SOON, hear));
     assert_eq!(status.unwrap().code(), Some(0));
     assert_eq!(code.unwrap(), 1001);
-    // What was not read any more was not done: nobody has been left without a word about what was.
+    // The node applied no send without responding to it. Frames that it never read were not applied.
     let position = cluster
         .wait_writable(cluster.leader().await.unwrap(), "hall")
         .await

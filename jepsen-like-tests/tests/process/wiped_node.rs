@@ -1,5 +1,5 @@
-//! A node whose data directory was emptied has forgotten what it voted for and what it
-//! acknowledged. Under its old id it must not count any more.
+//! A node whose data directory was emptied has forgotten its votes and acknowledgements. It must not count towards a
+//! majority under its old id.
 
 use std::time::Duration;
 
@@ -25,13 +25,13 @@ async fn a_wiped_node_is_refused_and_does_not_count() {
     let told = eventually("the wiped node says that it is refused", SOON, async || {
         let log = cluster.node(wiped).process().log_tail(64 << 10);
         if let Some(status) = cluster.node(wiped).process().ended() {
-            assert!(!status.success(), "it must not end as if all were well: {status}");
+            assert!(!status.success(), "the node must exit with an error: {status}");
             return Ok(log);
         }
         let ready = cluster.send(wiped, Call::get("/readyz?verbose")).await;
         let ready = ready.map_err(|error| error.to_string())?;
         assert_ne!(ready.status, 200, "it must not be ready: {ready}");
-        // The other end has turned its handshake down, and it says so.
+        // The node logs that a peer refused its handshake.
         if log.contains("refused") {
             Ok(log)
         } else {
@@ -40,14 +40,14 @@ async fn a_wiped_node_is_refused_and_does_not_count() {
     })
     .await
     .unwrap();
-    // Whoever reads the log must find out what to do: it is about the store's identity.
+    // The log must tell the operator that the cause is the store id.
     assert!(told.to_lowercase().contains("store"), "{told}");
     cluster.wait_writable(leader, "hall").await.unwrap();
 
     // With the other follower gone, only the wiped one is left: no majority, so nothing commits.
     cluster.kill(whole).await.unwrap();
     if !cluster.node(wiped).process().runs() {
-        // As a service manager would.
+        // Restart it, as a service manager would.
         cluster.restart(wiped).unwrap();
     }
     for _ in 0..5 {

@@ -1,5 +1,5 @@
-//! Each workload against real nodes while leaders are killed and paused: its checkers have something to judge and find nothing;
-//! and the control run loses updates.
+//! Runs each workload against real nodes while leaders are killed and paused. Its checkers must have enough to check
+//! and find no violation. The control run without fencing must lose updates.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -34,12 +34,12 @@ use tokio::task::JoinSet;
 
 use crate::SOON;
 
-/// Leaders that are killed or paused in turn, unless `QUORATE_TEST_FAULTS` says otherwise.
+/// The number of leaders to kill or pause, alternately, unless `QUORATE_TEST_FAULTS` overrides it.
 const FAULTS: u64 = 2;
-/// When this variable names a folder, the history of each run is left there.
+/// If this environment variable names a folder, the history of each run is saved there.
 const HISTORIES: &str = "QUORATE_TEST_HISTORIES";
 
-/// What came of a run.
+/// The history of a run and the checkers' results.
 struct Run {
     events: Vec<Event>,
     judgements: Vec<(&'static str, Judgement)>,
@@ -48,7 +48,7 @@ struct Run {
 impl Run {
     fn judgement(&self, checker: &str) -> &Judgement {
         let found = self.judgements.iter().find(|(name, _)| *name == checker);
-        &found.unwrap_or_else(|| panic!("{checker} is none of its checkers")).1
+        &found.unwrap_or_else(|| panic!("the workload has no checker {checker}")).1
     }
 
     fn assert_no_violations(&self) {
@@ -57,7 +57,7 @@ impl Run {
         }
     }
 
-    /// Each of these checkers finds something once the history is changed.
+    /// Checks that each of these checkers finds a violation after `change` has corrupted the history.
     fn assert_found(&self, checkers: &[&dyn Checker], change: impl FnOnce(&mut [Event])) {
         let mut events = self.events.clone();
         change(&mut events);
@@ -69,7 +69,7 @@ impl Run {
     }
 }
 
-/// Lets the clients work while leaders die. Goes on until `enough` of the history.
+/// Runs the workload while leaders are killed and paused. Continues until `enough` accepts the history.
 async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Result<Run> {
     let cluster = Arc::new(Cluster::options().receiver(workload.receives()).start().await?);
     let history = Arc::new(History::to_file(&cluster.folder().join("history.jsonl"))?);
@@ -109,7 +109,7 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
     });
     tokio::select! {
         done = faults => done?,
-        // None of them ends before it is told to.
+        // A client that ends before it is stopped has failed.
         ended = clients.join_next() => ended.context("a workload has clients")?.context("a client panicked")?.context("a client gave up")?,
     }
     stage.stop();
@@ -137,7 +137,7 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
     Ok(Run { events, judgements })
 }
 
-/// Waits until so many more operations have ended.
+/// Waits until about `more` further operations have completed. Each operation records two events.
 async fn wait_ends(history: &History, more: usize) -> Result<()> {
     let goal = history.events().len() + 2 * more;
     eventually("operations end", SOON, async || match history.events().len() {
@@ -187,7 +187,7 @@ async fn streams_go_on_where_they_were_cut_while_leaders_die() {
     ] {
         assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
     }
-    // One message of a connection is left out.
+    // Drop one message from the frames of a connection.
     run.assert_found(&[&StreamChecker], |events| {
         let is_message = |frame: &Value| frame.get("message").is_some();
         let mut frames = done(events, streams::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
@@ -207,7 +207,8 @@ async fn feeds_tell_what_the_rooms_show_while_leaders_die() {
     for (what, least) in [("users", 10), ("events", 500), ("bans", 3), ("unread messages", 10)] {
         assert!(judgement.counts[what] >= least, "{what}: {judgement:?}");
     }
-    // One message of each feed is left out. Of a single one it may go unnoticed: it comes twice, or a count closes the gap.
+    // Drop one message from each read of a feed. Dropping a single one could go unnoticed, because it may be delivered
+    // twice or a count may cover the gap.
     run.assert_found(&[&FeedChecker], |events| {
         let is_message = |event: &Value| event["event"] == "message";
         let told = done(events, feeds::READ).filter_map(|read| read.value.as_mut()?.as_array_mut());
@@ -249,13 +250,13 @@ async fn locks_have_one_holder_and_fenced_counters_lose_nothing_while_leaders_di
     for (what, least) in [("grants", 20), ("renewals", 10), ("guarded writes", 20), ("looks", 20)] {
         assert!(locks.counts[what] >= least, "{what}: {locks:?}");
     }
-    // The first grant of a lock was answered with a later one's token.
+    // Swap the tokens of the first and the last grant of a lock.
     run.assert_found(&[&LockChecker], |events| {
         let (first, last) = first_and_last(events, ACQUIRE);
         let earlier = events[first].value.take();
         events[first].value = std::mem::replace(&mut events[last].value, earlier);
     });
-    // Two additions to a counter came to the same.
+    // Make two additions to a counter return the same value.
     run.assert_found(&[&Updates], |events| {
         let (first, last) = first_and_last(events, ADD);
         events[last].value = events[first].value.clone();
@@ -284,7 +285,7 @@ async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
     for what in ConsumerChecker.needs() {
         assert!(judgement.counts[what] > 0, "{what}: {judgement:?}");
     }
-    // The receiver has refused the first message of a room whenever it came.
+    // Pretend that the receiver refused every delivery of a room's first message.
     run.assert_found(&[&ConsumerChecker], |events| {
         for at in 0..events.len() {
             if events[at].f == consumers::HOOK && events[at].value.as_ref().is_some_and(|asked| asked["seq"] == 1) {
@@ -296,7 +297,7 @@ async fn a_group_and_hooks_get_every_message_while_members_and_leaders_die() {
     });
 }
 
-/// If it loses nothing, neither does the fenced run prove anything.
+/// If this run lost no updates, the run with fencing would prove nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_control_without_fencing_loses_updates() {
     let run = run(&UnfencedLocks, |events| count(events, ADD) >= 60).await.unwrap();
@@ -305,11 +306,11 @@ async fn the_control_without_fencing_loses_updates() {
     assert_eq!(
         run.judgement("locks").violations,
         Vec::<String>::new(),
-        "the locks themselves do as they should"
+        "the locks themselves must be correct"
     );
 }
 
-/// The ends of operations of this kind that were done.
+/// Returns the completion events of the successful operations of kind `f`.
 fn done<'a>(events: &'a mut [Event], f: &'a str) -> impl Iterator<Item = &'a mut Event> {
     events.iter_mut().filter(move |event| is_done(event, f))
 }
@@ -318,19 +319,20 @@ fn is_done(event: &Event, f: &str) -> bool {
     event.f == f && event.kind == Kind::Ok
 }
 
-/// Where the first and the last end of an operation of this kind on one key are, whichever key has two: which lock a client
-/// takes is a matter of chance.
+/// Returns the indexes of the first and last successful operation of kind `f` on the same key. Any key with two such
+/// operations will do, because clients choose their locks at random.
 fn first_and_last(events: &[Event], f: &str) -> (usize, usize) {
     let done: Vec<(usize, &Event)> = (0..).zip(events).filter(|(_, event)| is_done(event, f)).collect();
     let pairs = done
         .iter()
         .flat_map(|first| done.iter().rev().map(move |last| (first, last)));
     let mut same = pairs.filter(|((at, first), (to, last))| at < to && first.key == last.key);
-    let (first, last) = same.next().expect("there are more of them than keys");
+    let (first, last) = same.next().expect("there are more operations than keys");
     (first.0, last.0)
 }
 
-/// Has the last read show what the first read of the same, by the same client if `same_client`, has shown.
+/// Makes a late read return the result of an earlier read of the same key. If `same_client` is set, both reads belong
+/// to one client, and their results are swapped.
 fn go_back(events: &mut [Event], f: &str, same_client: bool) {
     let reads: Vec<Event> = done(events, f).map(|event| event.clone()).collect();
     let is_like = |a: &Event, b: &Event| a.key == b.key && (!same_client || a.process == b.process);
@@ -339,7 +341,7 @@ fn go_back(events: &mut [Event], f: &str, same_client: bool) {
         .rev()
         .flat_map(|last| reads.iter().map(move |first| (first, last)));
     let mut older = pairs.filter(|(first, last)| is_like(first, last) && first.rev < last.rev);
-    // A session that has seen the later state goes back behind it.
+    // Make the session see the later state first and the earlier state afterwards.
     let (first, last) = older.next().expect("something changed while it was read");
     let (shown, index) = (first.clone(), last.index);
     if same_client {
@@ -349,7 +351,7 @@ fn go_back(events: &mut [Event], f: &str, same_client: bool) {
     (events[index as usize].value, events[index as usize].rev) = (shown.value, shown.rev);
 }
 
-/// Operations of this kind that were done.
+/// Returns the number of successful operations of kind `f`.
 fn count(events: &[Event], f: &str) -> usize {
     events.iter().filter(|event| is_done(event, f)).count()
 }

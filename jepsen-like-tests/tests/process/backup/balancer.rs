@@ -1,4 +1,4 @@
-//! Commands that need one particular node work through a load balancer that knows nothing of them.
+//! Commands that need one particular node also work through an ordinary round-robin load balancer.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,15 +16,15 @@ use tokio::net::TcpListener;
 use super::{RUN_TIMEOUT, text};
 use crate::CLUSTER_VERSION;
 
-/// What gets the next node in turn.
+/// The unit that the load balancer distributes among the nodes.
 #[derive(Debug, Clone, Copy)]
 enum Turns {
     Requests,
     Connections,
 }
 
-/// Returns its URL. It is the only way to the nodes, because it shows their URLs with a scheme that the command does
-/// not use.
+/// Starts a load balancer and returns its URL. It rewrites the nodes' URLs in `/v1/cluster` to a scheme that the
+/// command does not use, so that the command cannot bypass it.
 async fn balancer(cluster: &Cluster, turns: Turns) -> String {
     let nodes: Arc<Vec<String>> = Arc::new(cluster.ids().into_iter().map(|id| cluster.node(id).url()).collect());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

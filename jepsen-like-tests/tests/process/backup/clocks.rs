@@ -1,4 +1,4 @@
-//! One wrong clock neither misdates a backup nor keeps it from being restored.
+//! One wrong clock neither misdates a backup nor prevents its restore.
 
 use jiff::Timestamp;
 use quorate_torture::cli;
@@ -37,7 +37,7 @@ async fn a_backup_from_the_future_restores_and_does_not_outlast_later_ones() {
     let create = ["backup", "create", text(&place), "--keep", "1"];
     quorate(&old, &create, 0).await;
 
-    // As release c424683 left it when the clock of its machine was far ahead.
+    // Make the backup look as if release c424683 had taken it on a machine whose clock was far ahead.
     let future = place.join("quorate-20770707T070707Z");
     let made = std::fs::read_dir(&place).unwrap().next().unwrap().unwrap();
     std::fs::rename(made.path(), &future).unwrap();

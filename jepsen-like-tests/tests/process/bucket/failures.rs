@@ -1,4 +1,4 @@
-//! Stores that are busy, have archived a backup, or hold what no backup made.
+//! S3 stores that are busy, have archived a backup, or contain keys that no backup wrote.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -21,7 +21,7 @@ async fn an_archived_backup_stays_and_hides_no_other() {
     for _ in 0..2 {
         names.push(name(&store.quorate(&cluster, &CREATE, 0).await.stdout));
     }
-    // The second is the newest, so `create` looks at it too.
+    // Archive the newest backup, because `create` reads that one too.
     let archived = names[1].clone();
     store.handle(move |_, path, _| match path.contains(&archived) {
         true => Handling::Raw(403, "<Error><Code>InvalidObjectState</Code></Error>"),
@@ -77,7 +77,7 @@ async fn stray_keys_and_white_space_do_no_harm_and_a_web_page_is_no_listing() {
 
     store.handle(|_, _, _| Handling::Raw(200, "<html><body>Sign in</body></html>"));
     let listed = store.quorate(&cluster, &LIST, 1).await;
-    assert!(listed.stderr.contains("not that of an S3 store"), "{listed:?}");
+    assert!(listed.stderr.contains("not from an S3 store"), "{listed:?}");
 
     store.handle(|_, _, _| Handling::Serve);
     let mut create = store.command(&cluster, &CREATE);
@@ -94,7 +94,7 @@ async fn a_folder_marker_goes_with_its_backup() {
     let (cluster, store) = start().await;
     let first = name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
     let folder = store.root.join("backups/chat").join(&first);
-    // This server lists no markers. So its one listing after the last file is gone is replaced.
+    // This server does not list folder markers, so fake the listing that follows the deletion of the last file.
     let marker = format!(
         "<ListBucketResult><Contents><Key>chat/{first}/</Key><Size>0</Size>\
          <LastModified>2020-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>"
@@ -117,7 +117,8 @@ async fn a_folder_marker_goes_with_its_backup() {
     assert!(is_deleted.load(Ordering::Relaxed));
 }
 
-/// A node is the server with a certificate of a private authority. It refuses the request, but only after the handshake.
+/// A node stands in for an S3 server whose certificate comes from a private authority. It rejects the request, but only
+/// after the TLS handshake.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_authority_in_aws_ca_bundle_is_trusted() {
     let cluster = Cluster::options().nodes(1).tls(true).start().await.unwrap();

@@ -1,4 +1,4 @@
-//! Prefixes of any characters, and stores that demand more, allow less or stall.
+//! Prefixes with special characters, and S3 stores that require checksums, refuse deletions or stall.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -32,7 +32,8 @@ async fn backups_under_any_prefix_are_found_also_where_the_last_release_put_them
     let first = name(&quorate(&cluster, &old, 0).await.stdout);
     cluster.create_room(1, "later").await.unwrap();
     let second = name(&quorate(&cluster, &old, 0).await.stdout);
-    // That release did not see the earlier names there, so a wrong clock could leave them out of order.
+    // The last release did not find earlier backups under such a prefix, so a wrong clock could put the names out of
+    // order.
     let misnamed = "quorate-20550505T050505Z";
     std::fs::rename(escaped.join(first), escaped.join(misnamed)).unwrap();
 
@@ -72,7 +73,7 @@ async fn a_locked_bucket_gets_backups_and_keep_fails_if_it_removes_nothing() {
 
     for (handling, said, whole) in [
         (Handling::Answer(403, "it is under retention"), "under retention", 2),
-        (Handling::Raw(200, ""), "still there", 3),
+        (Handling::Raw(200, ""), "still exists", 3),
     ] {
         store.handle(move |method, _, _| if method == "DELETE" { handling } else { Handling::Serve });
         let made = store.quorate(&cluster, &create, 1).await;

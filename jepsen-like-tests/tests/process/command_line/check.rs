@@ -1,4 +1,4 @@
-//! `quorate serve --check` beside a running node, and on its stopped directory.
+//! `quorate serve --check`, while the node is running and after it has stopped.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,7 +10,7 @@ use quorate_torture::cluster::Cluster;
 
 use crate::SOON;
 
-/// Checks the settings of node 1 with some of them changed. It runs in the cluster's folder.
+/// Runs `serve --check` in the cluster's folder, with node 1's settings overridden by `changed`.
 async fn check(cluster: &Cluster, changed: &[(&str, &str)]) -> Output {
     let node = cluster.node(1);
     let (address, peer) = (node.address(), format!("{}:0", node.address().ip()));
@@ -48,7 +48,7 @@ async fn assert_error(cluster: &Cluster, changed: &[(&str, &str)], cause: &str) 
     assert!(done.code == Some(1) && is_named, "{cause}: {done:?}");
 }
 
-/// Each file below the folder, with its size and the time of its last change.
+/// Returns the size and modification time of everything below `dir`.
 fn listing(dir: &Path) -> BTreeMap<PathBuf, (u64, std::time::SystemTime)> {
     let mut all = BTreeMap::new();
     for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
@@ -99,8 +99,8 @@ async fn the_check_names_each_mistake_and_changes_nothing() {
         (&[("--data-dir", "certs/ca.crt/data")], "is not a directory"),
         (&[("--data-dir", "new")], "client-addr: another process listens"),
         (&[("--peer-addr", &taken)], "peer-addr: another process listens"),
-        (&[("--audit", "certs/ca.crt")], "certs/ca.crt holds something else"),
-        (&[("--audit", "nowhere/audit")], "no folder nowhere"),
+        (&[("--audit", "certs/ca.crt")], "certs/ca.crt is not an audit log"),
+        (&[("--audit", "nowhere/audit")], "the directory nowhere does not exist"),
     ] {
         assert_error(&cluster, changed, cause).await;
     }

@@ -1,4 +1,4 @@
-//! Secrets in the wrong place or in a damaged file: the error names the cause and shows no part of them.
+//! When a secret is misplaced or its file is damaged, the error names the cause and reveals no part of the secret.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ const PASSWORD: &str = "plumtree";
 const NODE: &str = "serve --id 1 --data-dir data --client-addr 127.0.0.1:0 --peer-addr 127.0.0.1:0 \
                     --initial-cluster 1=127.0.0.1:1=https://127.0.0.1:2";
 
-/// Whether the text holds eight characters in a row of the secret, as text or as a list of bytes.
+/// Returns whether `text` contains eight consecutive bytes of the secret, as text or as a list of numbers.
 fn leaks(text: &str, secret: &str) -> bool {
     let mut parts = secret
         .lines()
@@ -28,7 +28,7 @@ async fn no_error_and_no_help_shows_a_secret() {
     let (binary, dir) = (built_binary().unwrap(), tempfile::tempdir().unwrap());
     let quorate = |words: &[&str]| {
         let mut command = command(&binary, words);
-        // A command that went on by mistake finds no node.
+        // The endpoint is invalid, so that a command that wrongly continues cannot reach any node.
         command.current_dir(dir.path()).env("QUORATE_ENDPOINTS", "no-scheme://");
         command
     };
@@ -79,7 +79,7 @@ async fn no_error_and_no_help_shows_a_secret() {
         ("serve --config", "key.toml", "unknown field"),
         ("serve --config", "certs/node-1.key", "line 1"),
         ("status --ca-file", "joined", "lost its line ends"),
-        ("status --endpoints", &url, "no password"),
+        ("status --endpoints", &url, "must not contain a user or password"),
         ("login ada", PASSWORD, "unexpected argument"),
         (
             "user create ada",

@@ -1,5 +1,5 @@
-//! Eight clients send the leader the largest bodies of the JSON that is dearest to parse. A normal client is served all the
-//! while, no election happens, and the leader's memory rises by at most 512 MiB.
+//! Eight clients send the leader maximum-size bodies of the JSON that is most expensive to parse. A normal client is
+//! served throughout, no election happens, and the leader's memory rises by at most 512 MiB.
 
 use std::time::{Duration, Instant};
 
@@ -15,14 +15,14 @@ use super::{PAUSE, status_bytes};
 
 const BODY_BYTES: usize = (4 << 20) - 1000;
 const RISE_BYTES_MAX: u64 = 512 << 20;
-/// The longest that a request may ask for, so that a slow machine fails none.
+/// The longest time-out that a request may set, so that no request times out on a slow machine.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn repeated(element: &str, bytes: usize) -> String {
     format!("[{}]", vec![element; bytes / (element.len() + 1)].join(","))
 }
 
-/// Each with the status that it gets unless the node has no room for it.
+/// Returns the most expensive calls, each with the status that it gets unless the node is overloaded.
 fn worst_calls() -> Vec<(Call, u16)> {
     let tiny = |bytes| format!(r#"{{"a":{}}}"#, repeated(r#"{"":0}"#, bytes));
     let (huge, list) = (tiny(BODY_BYTES), repeated(r#""""#, BODY_BYTES));
@@ -61,8 +61,8 @@ fn worst_calls() -> Vec<(Call, u16)> {
     ]
 }
 
-/// The long run lasts a minute, with the shipped timeouts. The quick one sends each body once, and its timeouts leave
-/// room for a busy machine.
+/// The long run lasts a minute and uses the default election time-outs. The quick run sends each body once and uses
+/// longer time-outs, to tolerate a busy machine.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_worst_bodies_cost_no_election_and_little_memory() {
     let patient = ["--election-timeout-min-ms", "3000", "--election-timeout-max-ms", "4000"];
@@ -102,7 +102,7 @@ async fn the_worst_bodies_cost_no_election_and_little_memory() {
     };
     tokio::select! {
         _ = join_all(hostile) => {}
-        () = normal => unreachable!("it asks for ever"),
+        () = normal => unreachable!("the normal client never stops"),
     }
     assert_eq!(send().await, term);
     let rise = status_bytes(&cluster, leader, "VmHWM:").saturating_sub(before);

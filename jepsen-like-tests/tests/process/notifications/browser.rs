@@ -1,4 +1,5 @@
-//! A push service and the browser behind it, by RFC 8188, 8291 and 8292, without the library that the nodes encrypt with.
+//! A fake push service and browser. It implements RFC 8188, 8291 and 8292 independently of the library that the nodes
+//! encrypt with.
 
 use std::sync::{Arc, Mutex};
 
@@ -21,7 +22,7 @@ pub(super) struct Browser {
     private: agreement::PrivateKey,
     public: Vec<u8>,
     auth: [u8; 16],
-    /// The one that it subscribed with.
+    /// The application server key of the subscription.
     server_key: String,
     requests: Arc<Mutex<Vec<Request<Bytes>>>>,
 }
@@ -64,7 +65,7 @@ impl Browser {
         })
     }
 
-    /// Of all notifications so far. Panics at one that a push service or a browser would refuse.
+    /// Returns the texts of all notifications so far. Panics if a real push service or browser would refuse one.
     pub(super) fn texts(&self) -> Vec<String> {
         let text = |request: &Request<Bytes>| {
             let header = |name: &str| request.headers()[name].to_str().unwrap();
@@ -119,7 +120,7 @@ impl Browser {
     }
 }
 
-/// Its first 32 bytes.
+/// Returns the first 32 bytes of HKDF-SHA256.
 fn hkdf(salt: &[u8], secret: &[u8], info: &[u8]) -> Vec<u8> {
     let mac = |key: &[u8], data: &[u8]| hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key), data);
     mac(mac(salt, secret).as_ref(), &[info, &[1]].concat())

@@ -1,4 +1,4 @@
-//! The root token and the authority are changed as the manual says, while clients write to all nodes.
+//! Rotates the root token and the certificate authority as the manual describes, while clients write to all nodes.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,15 +19,13 @@ use crate::SOON;
 
 const OLD: &str = "autumn-0f4b7d1c9e3a5f8b2d6c0e4a7b1d9f3c";
 const NEW: &str = "spring-8a2e6c0d4f7b1e9a3c5d8f2b6e0a4c7d";
-/// Each send has a handshake of its own, and other tests run beside this one.
+/// The sends are paced, because each needs its own TLS handshake and other tests run at the same time.
 const SEND_EVERY: Duration = Duration::from_millis(40);
-/// So that a busy machine causes no election.
-const PATIENT: [&str; 4] = ["--election-timeout-min-ms", "3000", "--election-timeout-max-ms", "4000"];
 const NODES: [u64; 3] = [1, 2, 3];
 
 struct Site {
     cluster: Cluster,
-    /// The operator's folder of certificates, the clients' `ca.crt` and `token`, and each node's `token-ID`.
+    /// Holds the operator's certificate folder, the clients' `ca.crt` and `token`, and each node's `token-ID`.
     dir: tempfile::TempDir,
     acknowledged: [AtomicU64; 3],
 }
@@ -50,12 +48,8 @@ impl Site {
         }
         let file = dir.path().join("token-{id}");
         let accounts = ["--auth", "on", "--root-token-file", file.to_str().unwrap()];
-        let cluster = Cluster::options()
-            .tls(true)
-            .serve_args(&[accounts, PATIENT].concat())
-            .start()
-            .await
-            .unwrap();
+        let options = Cluster::options().tls(true).serve_args(&accounts);
+        let cluster = options.start().await.unwrap();
         for copy in ["office", "before"].map(|name| dir.path().join(name)) {
             fs::create_dir(&copy).unwrap();
             for file in fs::read_dir(cluster.folder().join("certs"))
@@ -82,7 +76,7 @@ impl Site {
         self.dir.path().join(name)
     }
 
-    /// With the clients' present files, on a new connection.
+    /// Sends the call on a new connection, with the clients' current `ca.crt` and token.
     async fn send(&self, id: u64, call: Call) -> Result<Answer, NoAnswer> {
         self.send_by(&fs::read_to_string(self.file("token")).unwrap(), id, call)
             .await
@@ -93,7 +87,8 @@ impl Site {
         http.send(&self.cluster.node(id).url(), by(token, call)).await
     }
 
-    /// No connection may fail and no token be refused. A send is repeated if its link between nodes has ended.
+    /// Sends messages to the node until `stop` is set. Panics if a connection fails or a token is refused. Retries a
+    /// send that failed because a connection between nodes was closed.
     async fn write(&self, id: u64, stop: &AtomicBool) {
         let count = &self.acknowledged[id as usize - 1];
         let mut pace = tokio::time::interval(SEND_EVERY);
@@ -105,7 +100,7 @@ impl Site {
             let answer = self.send(id, call).await.unwrap();
             match answer.status {
                 200 | 201 => drop(count.fetch_add(1, Ordering::Relaxed)),
-                // It may have been stored, so it is repeated before the end.
+                // The message may have been stored, so retry it before stopping.
                 503 | 504 => continue,
                 _ => panic!("node {id}: {answer}"),
             }
@@ -141,12 +136,13 @@ impl Site {
         self.install(from, &format!("node-{id}.key"));
     }
 
-    /// Gives nodes and clients the operator's `ca.crt`, and the nodes these tokens, and waits until all use them.
+    /// Installs the operator's `ca.crt` on nodes and clients, and these tokens on the nodes. Waits until all nodes use
+    /// them.
     async fn distribute(&self, authorities: u64, tokens: &[&str]) {
         self.install("office", "ca.crt");
         put(&self.file("ca.crt"), fs::read(self.file("office/ca.crt")).unwrap());
         for id in NODES {
-            // In place, as a shell writes: the file is empty for a moment.
+            // Write in place, as a shell does, so that the file is empty for a moment.
             fs::write(self.file(&format!("token-{id}")), tokens.join("\n")).unwrap();
         }
         for id in NODES {
