@@ -25,7 +25,7 @@ fn lines(folder: &Path, node: u64) -> Result<Vec<Value>> {
 }
 
 /// Returns the audit actions of a node, without the `audit.start` lines.
-fn deeds(folder: &Path, node: u64) -> Result<Vec<Value>> {
+fn actions(folder: &Path, node: u64) -> Result<Vec<Value>> {
     let mut lines = lines(folder, node)?;
     lines.retain(|line| line["event"] != "audit.start");
     Ok(lines)
@@ -42,7 +42,7 @@ async fn create(cluster: &Cluster, node: u64, rooms: std::ops::Range<u64>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_node_writes_all_once() {
+async fn every_node_logs_every_action_once() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let file = folder.join("{id}.jsonl");
@@ -60,7 +60,7 @@ async fn every_node_writes_all_once() {
     create(&cluster, 1, 0..20).await;
     // Kill node 3 when it has written some lines but has not yet recorded its progress.
     eventually("node 3 writes", SOON, async || {
-        ensure!(!deeds(folder, 3)?.is_empty(), "nothing");
+        ensure!(!actions(folder, 3)?.is_empty(), "nothing");
         Ok(())
     })
     .await
@@ -80,10 +80,10 @@ async fn every_node_writes_all_once() {
     cluster.expect(3, remove, 401).await.unwrap();
 
     let all = eventually("all nodes have written all", SOON, async || {
-        let all = deeds(folder, 1)?;
+        let all = actions(folder, 1)?;
         ensure!(all.len() >= 52, "node 1 has {}", all.len());
         for node in [2, 3] {
-            let other = deeds(folder, node)?;
+            let other = actions(folder, node)?;
             ensure!(other == all, "node {node} has {}, node 1 {}", other.len(), all.len());
         }
         Ok(all)

@@ -80,7 +80,7 @@ pub(crate) fn flip_a_bit(path: &Path) {
 }
 
 /// Starts node 2 of a new cluster whose node 1 is unreachable. Checks that it waits for node 1 and exits on SIGTERM.
-async fn waits_alone_until_it_is_ended(cluster: &Cluster, dir: &Path) {
+async fn assert_waits_for_peers_until_sigterm(cluster: &Cluster, dir: &Path) {
     let nobody = "1=127.0.0.1:1=http://127.0.0.1:2,2=127.0.0.1:3=http://127.0.0.1:4";
     let args = [
         ["serve", "--id"],
@@ -106,7 +106,7 @@ async fn waits_alone_until_it_is_ended(cluster: &Cluster, dir: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
+async fn a_backup_taken_under_load_starts_a_cluster_of_five() {
     let old = Arc::new(Cluster::options().tls(true).start().await.unwrap());
     old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_user(1, "ada").await.unwrap();
@@ -165,7 +165,7 @@ async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
     let folder = beginnings(old.folder().join("new"), 2, 5);
     let dir = folder.join("node-2");
     quorate(&old, &[&restore[..], &["--data-dir", text(&dir)]].concat(), 0).await;
-    waits_alone_until_it_is_ended(&old, &dir).await;
+    assert_waits_for_peers_until_sigterm(&old, &dir).await;
     let new = Cluster::options().nodes(5).tls(true).data(&folder);
     let new = new.start().await.unwrap();
     assert_eq!(texts(&new, 4, "tea").await, said);
@@ -192,7 +192,7 @@ async fn a_backup_taken_under_load_begins_a_cluster_of_five() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_directory_of_three_begins_a_new_cluster_and_the_others_stay_out() {
+async fn one_directory_of_three_starts_a_new_cluster_that_refuses_the_others() {
     let old = Cluster::options().start().await.unwrap();
     old.wait_version(CLUSTER_VERSION).await.unwrap();
     old.create_user(1, "ada").await.unwrap();
@@ -255,7 +255,7 @@ async fn one_directory_of_three_begins_a_new_cluster_and_the_others_stay_out() {
 
 /// Simulates a power loss while the first piece of a backup was being written.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_interrupted_backup_goes_on_and_is_whole() {
+async fn an_interrupted_backup_is_resumed_and_completed() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let held = cluster.expect(1, Call::get("/v1/backup"), 200).await.unwrap();
@@ -304,7 +304,7 @@ async fn an_interrupted_backup_goes_on_and_is_whole() {
 
 /// Standard output is closed, as after `| head -1` or when a log collector has exited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_closed_output_cuts_no_work_short() {
+async fn a_closed_stdout_does_not_abort_a_command() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "attic").await.unwrap();
@@ -367,7 +367,7 @@ async fn senders(cluster: &Cluster, room: &str) -> Vec<(String, u64)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restored_room_is_for_those_who_were_in_it() {
+async fn a_restored_room_admits_only_its_original_members() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     for user in ["ada", "bob"] {

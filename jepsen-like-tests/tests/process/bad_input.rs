@@ -124,7 +124,7 @@ fn every_case() -> Vec<Case> {
         sizes(),
         numbers(),
         unknown_things(),
-        strangers(),
+        non_members(),
         headers(),
     ]
     .into_iter()
@@ -454,7 +454,7 @@ fn unknown_things() -> Vec<Case> {
 }
 
 /// Returns cases in which bob lacks permission, mostly because bob is not a member of `den`.
-fn strangers() -> Vec<Case> {
+fn non_members() -> Vec<Case> {
     let path = |rest: &str| format!("/v1/rooms/den{rest}");
     let calls = [
         ("reads the room", Call::get(path(""))),
@@ -530,7 +530,7 @@ fn headers() -> Vec<Case> {
 
 /// All limits are inclusive.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_just_fits_is_taken() {
+async fn input_exactly_at_the_limits_is_accepted() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     cluster.create_user(2, &"n".repeat(128)).await.unwrap();

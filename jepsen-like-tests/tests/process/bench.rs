@@ -51,7 +51,7 @@ async fn count(cluster: &Cluster, list: &str) -> usize {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_a_quick_build_is_warned_of() {
+async fn only_a_quick_build_causes_a_warning() {
     // Cargo keeps the quick build in a folder of this name.
     let is_quick = built_binary().unwrap().parent().unwrap().ends_with("debug");
     let cluster = Cluster::options().start().await.unwrap();
@@ -119,7 +119,7 @@ async fn messages_are_sent_over_websockets() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_sent_before_is_read() {
+async fn read_workloads_read_previously_sent_messages() {
     let cluster = Cluster::options().start().await.unwrap();
     let rooms = "--clients 4 --rooms 2 --messages 60 --cleanup";
     for (line, kind) in [
@@ -190,7 +190,7 @@ async fn the_gap_of_a_failover_is_found_and_nothing_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_killed_leader_comes_back_by_the_commands_that_are_given() {
+async fn failover_uses_the_given_kill_and_restart_commands() {
     let cluster = Cluster::options().start().await.unwrap();
     // The commands find the leader's process through a pid file, as an operator's script would.
     let folder = cluster.folder();

@@ -171,7 +171,7 @@ async fn fill(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bucket_has_whole_backups_whatever_happens_to_them() {
+async fn backups_in_a_bucket_are_resumed_pruned_restored_and_verified() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     fill(&cluster).await;
@@ -225,7 +225,7 @@ async fn a_bucket_has_whole_backups_whatever_happens_to_them() {
 
 /// The command fails promptly, with a one-line message that names the cause.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_may_not_use_the_bucket_is_told_why() {
+async fn denied_access_to_the_bucket_is_explained() {
     let cluster = Cluster::options().nodes(1).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let store = Store::start(cluster.folder().join("s3")).await;

@@ -86,7 +86,7 @@ async fn a_cut_off_leader_refuses_linearizable_reads_and_follows_once_healed() {
 /// A leader that can send but not receive cannot commit. Its heartbeats must not prevent the other nodes from electing
 /// a new leader.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_hears_nothing_is_replaced() {
+async fn a_leader_that_receives_nothing_is_replaced() {
     let cluster = Arc::new(Cluster::options().breakable_links().start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let old = cluster.leader().await.unwrap();

@@ -27,7 +27,7 @@ const ARCHIVE_BYTES: u64 = 3 << 20;
 /// The pattern of the Raft log's segment files. Damage is harmless in those that hold only zeros or purged entries.
 const SEGMENTS: &str = "log/segments/*.log";
 /// The offset at which a RocksDB write-ahead log is damaged. The middle of the file may still be unwritten.
-const IN_THE_FIRST_WRITE: usize = 20;
+const WAL_DAMAGE_OFFSET: usize = 20;
 /// The number of log writes to wait for, counted as distinct contents of the mark file. The node marks each write as
 /// synced before it begins the next, and few writes are without entries.
 const WRITES: usize = 6;
@@ -199,7 +199,7 @@ impl Victim {
         };
         let middle = fs::metadata(&file).unwrap().len() as usize / 2;
         match kind.ends_with(".log") {
-            true => (file, middle.min(IN_THE_FIRST_WRITE)),
+            true => (file, middle.min(WAL_DAMAGE_OFFSET)),
             false => (file, middle),
         }
     }
@@ -225,7 +225,7 @@ impl Victim {
         .unwrap_or_else(|error| panic!("{kind}, {damage:?}: {error:#}"));
         // Hashing the state reads all of it, which finds any damage that the node has not noticed yet.
         let told = match ready {
-            true => self.tells_of_its_state().await,
+            true => self.reported_state_error().await,
             false => None,
         };
         if ready && told.is_none() {
@@ -242,7 +242,7 @@ impl Victim {
         );
         let said = node.process().log_since(before) + &told.unwrap_or_default();
         assert!(
-            says_what_it_found(&said),
+            reports_damage(&said),
             "{kind}, {damage:?}: the damage is not reported: {said}"
         );
         if said.contains("node started") {
@@ -255,7 +255,7 @@ impl Victim {
 
     /// Compares the states of all nodes. Returns `None` if they agree. Otherwise returns the error that the node
     /// reported instead of a hash, or an empty string if the node exited.
-    async fn tells_of_its_state(&self) -> Option<String> {
+    async fn reported_state_error(&self) -> Option<String> {
         let node = self.cluster.node(self.id);
         let via = self.cluster.others(self.id)[0];
         eventually("the states are compared", SOON, async || {
@@ -266,7 +266,7 @@ impl Victim {
             assert_ne!(own["differs"], true, "the state is silently wrong: {compared}");
             match own["error"].as_str() {
                 None if compared["agree"] == true => Ok(None),
-                Some(error) if says_what_it_found(error) => Ok(Some(error.to_owned())),
+                Some(error) if reports_damage(error) => Ok(Some(error.to_owned())),
                 _ if node.process().ended().is_some() => Ok(Some(String::new())),
                 _ => Err(compared.to_string()),
             }
@@ -300,7 +300,7 @@ impl Victim {
 }
 
 /// Returns whether the log blames the data on disk, so that an operator does not suspect a bug.
-fn says_what_it_found(log: &str) -> bool {
+fn reports_damage(log: &str) -> bool {
     let log = log.to_lowercase();
     ["damaged", "corrupt", "has lost", "no identity file"]
         .iter()

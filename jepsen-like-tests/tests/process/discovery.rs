@@ -19,10 +19,10 @@ const DYING_TTL: Duration = Duration::from_millis(500);
 const LATE_MAX: Duration = Duration::from_secs(1);
 /// The store counts whole milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_dead_go_in_time_and_the_living_stay_through_three_failovers() {
+async fn dead_instances_expire_in_time_and_live_ones_stay_through_three_failovers() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let living = cluster.expect(1, heartbeat("living", LIVING_TTL), 200).await.unwrap();
@@ -48,27 +48,27 @@ async fn the_dead_go_in_time_and_the_living_stay_through_three_failovers() {
 /// are back.
 async fn fail_over(cluster: &Cluster, round: u64) -> Result<()> {
     let old = cluster.leader().await?;
-    let dead = Dead::after_last_heartbeat(cluster, old, format!("with-leader-{round}")).await?;
+    let dead = DeadInstance::after_last_heartbeat(cluster, old, format!("with-leader-{round}")).await?;
     cluster.kill(old).await?;
     cluster.leader_after(old).await?;
     // The store's time stands still while there is no leader.
     let led = Instant::now();
     cluster.restart(old)?;
-    dead.goes(cluster, &cluster.others(old), led).await?;
+    dead.wait_gone(cluster, &cluster.others(old), led).await?;
 
     cluster.wait_all_ready().await?;
-    let dead = Dead::after_last_heartbeat(cluster, old, format!("alone-{round}")).await?;
-    dead.goes(cluster, &cluster.ids(), dead.answered).await
+    let dead = DeadInstance::after_last_heartbeat(cluster, old, format!("alone-{round}")).await?;
+    dead.wait_gone(cluster, &cluster.ids(), dead.answered).await
 }
 
-struct Dead {
+struct DeadInstance {
     name: String,
     asked: Instant,
     answered: Instant,
     position: String,
 }
 
-impl Dead {
+impl DeadInstance {
     async fn after_last_heartbeat(cluster: &Cluster, node: u64, name: String) -> Result<Self> {
         let asked = Instant::now();
         let beat = async || cluster.expect(node, heartbeat(&name, DYING_TTL), 200).await;
@@ -83,8 +83,8 @@ impl Dead {
 
     /// Waits until the instance disappears from each node. Fails if it disappears before its ttl, or later than its ttl
     /// plus one second after `since`.
-    async fn goes(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
-        let goes_from = async |node: u64| {
+    async fn wait_gone(&self, cluster: &Cluster, nodes: &[u64], since: Instant) -> Result<()> {
+        let wait_gone_from = async |node: u64| {
             let (name, patience) = (&self.name, Patience::new("the dead instance expires", SOON));
             loop {
                 let asked = since.elapsed();
@@ -104,7 +104,7 @@ impl Dead {
                 patience.again(answer).await?;
             }
         };
-        let lived = try_join_all(nodes.iter().copied().map(goes_from)).await?;
+        let lived = try_join_all(nodes.iter().copied().map(wait_gone_from)).await?;
         println!("{}, with a ttl of {DYING_TTL:?}, is gone after {lived:.0?}", self.name);
         Ok(())
     }
@@ -135,7 +135,7 @@ async fn watch(cluster: &Cluster, registered: &Answer) -> Result<()> {
                 );
             }
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

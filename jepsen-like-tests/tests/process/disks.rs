@@ -17,7 +17,7 @@ use crate::SOON;
 /// The default low-water mark of 256 MiB, plus space for about 150 MiB of messages.
 const DISK_BYTES: u64 = 448 << 20;
 /// How long writes must stay refused. A nearly full node tries to free space every five seconds.
-const NO_MORE_ROOM: Duration = Duration::from_secs(11);
+const STAYS_FULL_FOR: Duration = Duration::from_secs(11);
 const ARGS: [&str; 2] = ["--log-bytes-max", "8388608"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -112,7 +112,7 @@ async fn fill_until_refused(cluster: &Cluster) -> Answer {
         let answer = loop {
             let call = Call::post(format!("{}/batch", messages("hoard")), &json!({ "messages": batch }));
             let answer = cluster.send(1, call).await.unwrap();
-            if answer.status != 507 || refused_for.elapsed() > NO_MORE_ROOM {
+            if answer.status != 507 || refused_for.elapsed() > STAYS_FULL_FOR {
                 break answer;
             }
             tokio::time::sleep(Duration::from_millis(100)).await;

@@ -50,14 +50,14 @@ pub(crate) async fn until_done(cluster: &Cluster, call: &Call, status: u16) -> A
 
 /// The acknowledged changes, in order. The rev of a redaction is read later, because a 204 response has no body.
 #[derive(Debug, Default)]
-struct Written {
+struct Changes {
     /// `edit` or `redact`, the seq, and the rev of an edit.
     changes: Vec<(&'static str, u64, Option<u64>)>,
     /// The rev and text of every edit, by seq.
     texts: BTreeMap<u64, Vec<(u64, String)>>,
 }
 
-impl Written {
+impl Changes {
     fn edited(&mut self, seq: u64, text: &str, answer: &Answer) {
         let edited = answer.json().unwrap();
         assert_eq!(edited["text"], text, "{answer}");
@@ -69,7 +69,7 @@ impl Written {
 
 /// Makes changes until `stop` is set. They are sequential, so that a retried change gets the same response as its first
 /// attempt.
-async fn write(cluster: &Cluster, mut written: Written, stop: &AtomicBool, done: &AtomicUsize) -> Written {
+async fn write(cluster: &Cluster, mut written: Changes, stop: &AtomicBool, done: &AtomicUsize) -> Changes {
     let mut redacted = REDACTED_FROM;
     for n in 0_u64.. {
         if stop.load(Ordering::Relaxed) {
@@ -125,7 +125,7 @@ impl Reader {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
+async fn a_stream_delivers_each_edit_once_while_the_leader_dies() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -135,7 +135,7 @@ async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
     }
     let keyed = edit(KEYED, "edited under a key", "keyed");
     let answered = until_done(&cluster, &keyed, 200).await;
-    let mut written = Written::default();
+    let mut written = Changes::default();
     written.edited(KEYED, "edited under a key", &answered);
 
     // The stream delivers all messages first, and then their changes, starting with the edit above.
@@ -187,7 +187,7 @@ async fn a_stream_tells_of_each_edit_once_while_the_leader_dies() {
 
 /// Checks that each acknowledged change was delivered once and in order, and that applying the events gives the texts
 /// that every node shows.
-async fn judge(cluster: &Cluster, delivered: &[Event], written: &Written) {
+async fn judge(cluster: &Cluster, delivered: &[Event], written: &Changes) {
     let stored = stored(cluster).await;
     let (sent, moved) = delivered.split_at(KEYED as usize);
     let seqs: Vec<_> = sent

@@ -28,7 +28,7 @@ async fn a_write_on_any_node_is_forwarded_or_redirected() {
         let rest = location.strip_prefix(&cluster.node(leader).url());
         let rest = rest.unwrap_or_else(|| panic!("{location} is not on the leader, node {leader}"));
         assert!(rest.starts_with(&messages("hall")), "{location}");
-        every_header(&redirected, follower, leader);
+        assert_common_headers(&redirected, follower, leader);
         cluster.expect(leader, call.at(rest), 201).await.unwrap();
     }
     // The leader does not redirect.
@@ -73,7 +73,7 @@ async fn what_was_written_on_one_node_is_read_on_any_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_kind_of_answer_carries_the_headers() {
+async fn every_kind_of_response_carries_the_headers() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let made = cluster.create_user(1, "ann").await.unwrap();
@@ -112,7 +112,7 @@ async fn every_kind_of_answer_carries_the_headers() {
             let request_id = format!("request-{number}");
             let call = call.header("X-Request-Id", &request_id);
             let answer = cluster.expect(id, call, status).await.unwrap();
-            every_header(&answer, id, leader);
+            assert_common_headers(&answer, id, leader);
             assert_eq!(answer.header("X-Request-Id"), Some(request_id.as_str()), "{answer}");
         }
         // The node generates a unique request id if the caller sends none.
@@ -123,7 +123,7 @@ async fn every_kind_of_answer_carries_the_headers() {
 }
 
 #[track_caller]
-fn every_header(answer: &Answer, node: u64, leader: u64) {
+fn assert_common_headers(answer: &Answer, node: u64, leader: u64) {
     assert_eq!(
         answer.header("X-Quorate-Node"),
         Some(node.to_string().as_str()),

@@ -21,7 +21,7 @@ const LASTS_MAX: Duration = Duration::from_millis(1500);
 const POSSIBLE_WITHIN: Duration = Duration::from_secs(90);
 const SEED: u64 = 5;
 /// The kinds of faults that need no special support from the machine, and so must never be skipped.
-const NEED_NOTHING: [&str; 10] = [
+const ALWAYS_PERMITTED: [&str; 10] = [
     "kill",
     "kill-all",
     "pause",
@@ -86,7 +86,7 @@ fn permitted(cluster: &Cluster) -> Vec<Box<dyn Fault>> {
         }
         permitted.is_ok()
     });
-    for kind in NEED_NOTHING {
+    for kind in ALWAYS_PERMITTED {
         assert!(all.iter().any(|fault| fault.kind() == kind), "{kind} was skipped");
     }
     all
@@ -96,11 +96,11 @@ fn permitted(cluster: &Cluster) -> Vec<Box<dyn Fault>> {
 async fn one_after_the_other(cluster: Arc<Cluster>) {
     let (chat, load) = begin(&cluster).await;
     let nodes = cluster.ids().len();
-    let mut dice = ChaCha8Rng::seed_from_u64(SEED);
+    let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     for fault in permitted(&cluster) {
         let patience = Patience::new(fault.kind(), POSSIBLE_WITHIN);
         let begun = loop {
-            match fault.begin(&cluster, &mut dice).await {
+            match fault.begin(&cluster, &mut rng).await {
                 Ok(Some(begun)) => break begun,
                 Ok(None) => patience.again("it is never possible").await.unwrap(),
                 Err(error) => panic!("{}: {error:#}", fault.kind()),
@@ -119,7 +119,7 @@ async fn one_after_the_other(cluster: Arc<Cluster>) {
 async fn overlapping(cluster: Arc<Cluster>) {
     let (chat, load) = begin(&cluster).await;
     let nodes = cluster.ids().len();
-    let mut dice = ChaCha8Rng::seed_from_u64(SEED);
+    let mut rng = ChaCha8Rng::seed_from_u64(SEED);
     let all = permitted(&cluster);
     let patience = Patience::new("faults overlap", OVERLAPPING_WITHIN);
     let mut on = tokio::task::JoinSet::new();
@@ -129,8 +129,8 @@ async fn overlapping(cluster: Arc<Cluster>) {
             let healed: Result<anyhow::Result<()>, _> = on.join_next().await.unwrap();
             healed.unwrap().unwrap();
         }
-        let fault = all.choose(&mut dice).unwrap();
-        let Some(begun) = fault.begin(&cluster, &mut dice).await.unwrap() else {
+        let fault = all.choose(&mut rng).unwrap();
+        let Some(begun) = fault.begin(&cluster, &mut rng).await.unwrap() else {
             let reason = format!("{made} of {OVERLAPPING} were made, and not {} now", fault.kind());
             patience.again(reason).await.unwrap();
             continue;

@@ -26,7 +26,7 @@ const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 const KILLS: usize = 3;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_of_many_copies_is_one_write() {
+async fn copies_of_a_write_are_applied_once() {
     let writes: u64 = std::env::var("QUORATE_TEST_WRITES").map_or(WRITES, |text| text.parse().unwrap());
     let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
     let before = revision(&cluster).await.unwrap();

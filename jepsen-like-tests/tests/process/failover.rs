@@ -17,11 +17,11 @@ const RESETS: u32 = 200;
 const RESET_EVERY: Duration = Duration::from_millis(10);
 
 /// Starts a cluster whose election time-out is longer than a test.
-async fn patient(links: bool) -> Arc<Cluster> {
-    patient_of(Cluster::options(), links).await
+async fn start_with_long_timeouts(links: bool) -> Arc<Cluster> {
+    start_with_long_timeouts_from(Cluster::options(), links).await
 }
 
-async fn patient_of(options: Options, links: bool) -> Arc<Cluster> {
+async fn start_with_long_timeouts_from(options: Options, links: bool) -> Arc<Cluster> {
     let options = options.serve_args(&[
         "--election-timeout-min-ms",
         "55000",
@@ -67,12 +67,12 @@ async fn catches_up(cluster: &Cluster, node: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_killed_leader_is_replaced_without_waiting_for_a_time_out() {
-    replaces_killed_leaders(patient(false).await).await;
+    replaces_killed_leaders(start_with_long_timeouts(false).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn and_so_it_is_over_tls() {
-    replaces_killed_leaders(patient_of(Cluster::options().tls(true), false).await).await;
+async fn a_killed_leader_is_replaced_without_a_time_out_over_tls() {
+    replaces_killed_leaders(start_with_long_timeouts_from(Cluster::options().tls(true), false).await).await;
 }
 
 async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
@@ -109,8 +109,8 @@ async fn replaces_killed_leaders(cluster: Arc<Cluster>) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_is_told_to_end_hands_over_and_is_not_missed() {
-    let cluster = patient(false).await;
+async fn a_terminated_leader_hands_over_without_a_failover() {
+    let cluster = start_with_long_timeouts(false).await;
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::everywhere(&chat, 4, 1);
     chat.wait_acknowledged(100, SOON).await.unwrap();
@@ -133,7 +133,7 @@ async fn a_leader_that_is_told_to_end_hands_over_and_is_not_missed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn resets_of_the_leaders_connections_elect_nobody() {
-    let cluster = patient(true).await;
+    let cluster = start_with_long_timeouts(true).await;
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::everywhere(&chat, 4, 1);
     chat.wait_acknowledged(100, SOON).await.unwrap();

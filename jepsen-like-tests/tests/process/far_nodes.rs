@@ -40,7 +40,7 @@ async fn with_timers_that_fit_the_leader_stays() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_says_which_timers_would_fit() {
+async fn a_node_recommends_timers_for_a_long_round_trip() {
     let cluster = Cluster::options().breakable_links().start().await.unwrap();
     cluster.network().set_round_trip(ROUND_TRIP);
     eventually("a node warns", SOON, async || {

@@ -33,10 +33,10 @@ fn nodes_on_machines_of_their_own_can_be_cut_off_and_lose_power_and_room() {
         a_slow_network_is_slow(&cluster).await;
         a_leader_cut_off_from_its_peers_is_deposed(&cluster).await;
         a_leader_whose_disk_hangs_hands_over(&cluster).await;
-        a_node_whose_disk_fails_ends_itself(&cluster).await;
+        a_node_whose_disk_fails_exits(&cluster).await;
         a_full_disk_refuses_writes(&cluster).await;
         chat.wait_acknowledged(20, SOON).await.unwrap();
-        power_lost_by_all_loses_nothing(&cluster, &chat).await;
+        a_power_loss_on_all_nodes_loses_nothing(&cluster, &chat).await;
 
         load.stop().await.unwrap();
         chat.judge().await.unwrap();
@@ -109,7 +109,7 @@ async fn a_leader_whose_disk_hangs_hands_over(cluster: &Cluster) {
     cluster.wait_all_ready().await.unwrap();
 }
 
-async fn a_node_whose_disk_fails_ends_itself(cluster: &Cluster) {
+async fn a_node_whose_disk_fails_exits(cluster: &Cluster) {
     for how in ["sync", "all"] {
         let victim = cluster.leader().await.unwrap();
         match how {
@@ -157,7 +157,7 @@ async fn a_full_disk_refuses_writes(cluster: &Cluster) {
     }
 }
 
-async fn power_lost_by_all_loses_nothing(cluster: &Arc<Cluster>, chat: &Chat) {
+async fn a_power_loss_on_all_nodes_loses_nothing(cluster: &Arc<Cluster>, chat: &Chat) {
     for _ in 0..3 {
         let ids = cluster.ids();
         cluster.cut_power(&ids).await.unwrap();

@@ -19,7 +19,7 @@ const ROOMS: [&str; 2] = ["hall", "yard"];
 struct Reader {
     position: String,
     /// The received texts, by room and seq.
-    heard: BTreeMap<(String, u64), String>,
+    received: BTreeMap<(String, u64), String>,
 }
 
 impl Reader {
@@ -43,7 +43,7 @@ impl Reader {
                 let word = |name: &str| event.data[name].as_str().map(str::to_owned).context("not a string");
                 let seq = event.data["seq"].as_u64().context("a seq")?;
                 let (room, text) = (word("room")?, word("text")?);
-                let before = self.heard.insert((room, seq), text.clone());
+                let before = self.received.insert((room, seq), text.clone());
                 ensure!(
                     before.is_none_or(|before| before == text),
                     "the same seq was delivered with a different text"
@@ -76,7 +76,7 @@ async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
     assert_eq!(overview["rooms"].as_array().unwrap().len(), ROOMS.len());
     let mut reader = Reader {
         position: overview["position"].as_str().unwrap().to_owned(),
-        heard: BTreeMap::new(),
+        received: BTreeMap::new(),
     };
 
     let load = Load::start(&chat, &cluster.ids(), 2, 0);
@@ -111,8 +111,8 @@ async fn a_feed_has_every_message_of_all_rooms_while_the_leader_dies() {
         let messages = whole_room(&cluster, killed, room, &position).await.unwrap();
         said.extend(messages.into_iter().map(|(seq, text)| ((room.to_owned(), seq), text)));
     }
-    while reader.heard.len() < said.len() {
+    while reader.received.len() < said.len() {
         reader.read(&cluster, killed, 1).await.unwrap();
     }
-    assert_eq!(reader.heard, said);
+    assert_eq!(reader.received, said);
 }

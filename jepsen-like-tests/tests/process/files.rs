@@ -76,10 +76,10 @@ async fn start() -> Cluster {
 /// cannot store the bytes, but its log still works.
 fn obstruct(cluster: &Cluster, node: u64, bytes: &[u8]) -> PathBuf {
     let path = uploads::path(cluster.node(node).data(), bytes);
-    let shelf = path.parent().unwrap();
-    fs::create_dir_all(shelf.parent().unwrap()).unwrap();
-    fs::write(shelf, "no folder").unwrap();
-    shelf.to_owned()
+    let parent = path.parent().unwrap();
+    fs::create_dir_all(parent.parent().unwrap()).unwrap();
+    fs::write(parent, "no folder").unwrap();
+    parent.to_owned()
 }
 
 async fn wait_missing(cluster: &Cluster, node: u64, files: f64) {
@@ -161,7 +161,7 @@ async fn a_new_node_votes_when_it_has_all_files_that_are_not_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn files_come_back_from_a_backup_and_from_one_directory() {
+async fn files_are_restored_from_a_backup_and_recovered_from_one_directory() {
     let old = start().await;
     // The large file spans two pieces of the backup.
     let large = File::upload(&old, 1, "large", 5_000_000).await;

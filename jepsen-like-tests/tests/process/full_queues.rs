@@ -19,7 +19,7 @@ const TEXT_BYTES: usize = 60 << 10;
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// Long election time-outs. A leader that knows it has lost its quorum accepts no writes, so it must not find out
 /// before it has read the first batch.
-const PATIENT: [&str; 4] = [
+const LONG_ELECTION_TIMEOUTS: [&str; 4] = [
     "--election-timeout-min-ms",
     "5000",
     "--election-timeout-max-ms",
@@ -28,7 +28,7 @@ const PATIENT: [&str; 4] = [
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn writes_beyond_the_leaders_queue_are_refused_and_nothing_breaks() {
-    let cluster = Cluster::options().serve_args(&PATIENT).start().await.unwrap();
+    let cluster = Cluster::options().serve_args(&LONG_ELECTION_TIMEOUTS).start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let leader = cluster.leader().await.unwrap();
     let text = "x".repeat(TEXT_BYTES);

@@ -23,7 +23,7 @@ const ROOMS: [&str; 3] = ["tea", "coffee", "water"];
 const HOOK: &str = "/v1/hooks/crm";
 
 #[derive(Default)]
-struct Desk {
+struct ReceiverState {
     is_failing: bool,
     /// Each request, and whether it was accepted.
     requests: Vec<(Request<Bytes>, bool)>,
@@ -33,10 +33,10 @@ struct Desk {
 async fn the_next_leader_takes_a_hook_over() {
     let cluster = Cluster::options().receiver(true).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
-    let desk = Arc::new(Mutex::new(Desk::default()));
-    let shared = desk.clone();
+    let state = Arc::new(Mutex::new(ReceiverState::default()));
+    let shared = state.clone();
     let answer = move |request| {
-        let Desk { is_failing, requests } = &mut *shared.lock().unwrap();
+        let ReceiverState { is_failing, requests } = &mut *shared.lock().unwrap();
         requests.push((request, !*is_failing));
         if *is_failing {
             StatusCode::SERVICE_UNAVAILABLE
@@ -54,24 +54,24 @@ async fn the_next_leader_takes_a_hook_over() {
     let follower = cluster.others(old)[0];
 
     send(&cluster, follower, 2).await;
-    wait_for(&desk, 2, true).await;
+    wait_for(&state, 2, true).await;
     wait_idle(&cluster, follower).await;
-    desk.lock().unwrap().is_failing = true;
+    state.lock().unwrap().is_failing = true;
     send(&cluster, follower, 3).await;
-    wait_for(&desk, 3, false).await;
+    wait_for(&state, 3, false).await;
     cluster.kill(old).await.unwrap();
     let killed = Instant::now();
-    desk.lock().unwrap().is_failing = false;
+    state.lock().unwrap().is_failing = false;
     // The new leader must resume delivery without a new write.
-    wait_for(&desk, 5, true).await;
+    wait_for(&state, 5, true).await;
     println!("taken over and delivered after {:.0?}", killed.elapsed());
     send(&cluster, follower, 1).await;
-    wait_for(&desk, 6, true).await;
+    wait_for(&state, 6, true).await;
     wait_idle(&cluster, follower).await;
 
     let mut accepted: BTreeMap<String, Vec<u64>> = BTreeMap::new();
     let mut ids = BTreeMap::new();
-    for (request, is_accepted) in &desk.lock().unwrap().requests {
+    for (request, is_accepted) in &state.lock().unwrap().requests {
         let (id, (room, seq)) = (signed_id(request, hook["secret"].as_str().unwrap()), message(request));
         assert_eq!(*ids.entry((room.clone(), seq)).or_insert(id.clone()), id);
         if *is_accepted {
@@ -95,10 +95,10 @@ async fn send(cluster: &Cluster, node: u64, count: usize) {
 }
 
 /// Waits until the receiver has accepted this seq of every room, or has refused it if `is_accepted` is false.
-async fn wait_for(desk: &Mutex<Desk>, seq: u64, is_accepted: bool) {
+async fn wait_for(state: &Mutex<ReceiverState>, seq: u64, is_accepted: bool) {
     let came = async || {
-        let desk = desk.lock().unwrap();
-        let alike = desk.requests.iter().filter(|(_, accepted)| *accepted == is_accepted);
+        let state = state.lock().unwrap();
+        let alike = state.requests.iter().filter(|(_, accepted)| *accepted == is_accepted);
         let seen: Vec<(String, u64)> = alike.map(|(request, _)| message(request)).collect();
         match ROOMS.iter().all(|room| seen.contains(&((*room).to_owned(), seq))) {
             true => Ok(()),

@@ -69,12 +69,12 @@ async fn kill_a_run() {
         .unwrap();
     let mut run = Run(run);
     let output = run.0.stdout.take().unwrap();
-    let (tell, told) = mpsc::channel();
+    let (sender, told) = mpsc::channel();
     // This thread reads the run's output and ends when the run exits.
     std::thread::spawn(move || {
         let mut lines = BufReader::new(output).lines().map_while(Result::ok);
         // The receiver is gone if the test has already failed.
-        let _ = tell.send(lines.find(|line| line.starts_with(UP) || line.starts_with("SKIPPED")));
+        let _ = sender.send(lines.find(|line| line.starts_with(UP) || line.starts_with("SKIPPED")));
         // Drain the output, because a skipped run continues to its end and would fail on a closed pipe.
         lines.for_each(drop);
     });

@@ -53,8 +53,8 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
     let others = cluster.others(leader);
     let first = cluster.expect(leader, acquire("first", false), 200).await.unwrap();
 
-    let mut dice = ChaCha8Rng::seed_from_u64(1);
-    let shared: Vec<bool> = (0..WAITERS).map(|_| dice.random_bool(0.6)).collect();
+    let mut rng = ChaCha8Rng::seed_from_u64(1);
+    let shared: Vec<bool> = (0..WAITERS).map(|_| rng.random_bool(0.6)).collect();
     let (mut waiters, mut turn_of) = (JoinSet::new(), Vec::new());
     for (turn, modes) in shared.chunk_by(|one, next| *one && *next).enumerate() {
         let together = Arc::new(Barrier::new(modes.len()));
@@ -72,7 +72,7 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
             waiters.spawn(Box::pin(waiter.take_turn()));
             // Poll without sleeping, because this wait happens 200 times.
             let begun = Instant::now();
-            while look(&cluster, leader).await["waiters"] != place + 1 {
+            while read_lock(&cluster, leader).await["waiters"] != place + 1 {
                 assert!(
                     begun.elapsed() < SOON,
                     "{place} does not wait: {:?}",
@@ -100,7 +100,7 @@ async fn two_hundred_shared_and_exclusive_waiters_are_served_in_order_through_a_
             assert!(earlier.token < hold.token && is_apart, "{hold:?} after {earlier:?}");
         }
     }
-    let lock = look(&cluster, others[0]).await;
+    let lock = read_lock(&cluster, others[0]).await;
     assert_eq!((&lock["holders"], &lock["waiters"]), (&json!([]), &json!(0)), "{lock}");
     assert_eq!(lock["last_token"], holds[WAITERS - 1].token, "nobody was served again");
     // The writes guarded by the lock show the order in which the store granted it.
@@ -158,7 +158,7 @@ fn token_of(answer: &Answer) -> Result<u64> {
         .with_context(|| format!("no token: {answer}"))
 }
 
-async fn look(cluster: &Cluster, node: u64) -> Value {
+async fn read_lock(cluster: &Cluster, node: u64) -> Value {
     cluster
         .expect(node, Call::get(LOCK), 200)
         .await

@@ -16,7 +16,7 @@ use crate::SOON;
 /// The number of pairs of runners, unless `QUORATE_TEST_LOCK_RUNS` overrides it.
 const PAIRS: usize = 12;
 /// The number of pairs that run during each fault. Each pair has its own lock.
-const PAIRS_A_FAULT: usize = 6;
+const PAIRS_PER_FAULT: usize = 6;
 const TTL: &str = "2s";
 /// Enough for two ttls and an election on a busy machine.
 const RUN_WITHIN: Duration = Duration::from_secs(60);
@@ -44,7 +44,7 @@ async fn the_first_command_is_dead_before_the_second_starts() {
             cluster.others(leader)[0]
         };
         let is_paused = fault / 2 % 2 == 0;
-        let firsts: Vec<Runner> = (0..PAIRS_A_FAULT)
+        let firsts: Vec<Runner> = (0..PAIRS_PER_FAULT)
             .map(|pair| Runner::first(&cluster, node, &format!("lock-{fault}-{pair}")).unwrap())
             .collect();
         for first in &firsts {
@@ -81,7 +81,7 @@ async fn the_first_command_is_dead_before_the_second_starts() {
             );
         }
         cluster.wait_all_ready().await.unwrap();
-        done += PAIRS_A_FAULT;
+        done += PAIRS_PER_FAULT;
     }
     println!("{done} of {done} first commands were dead before the second started");
 }

@@ -256,7 +256,7 @@ async fn written_tokens(cluster: &Cluster) -> Result<Vec<u64>> {
 /// Six clients wait at four nodes, the leader dies, and the holder releases the lock. They get the lock in order of
 /// arrival.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_is_served_in_turn_after_a_failover() {
+async fn waiters_are_served_in_order_after_a_failover() {
     let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
     let leader = cluster.leader().await.unwrap();
     let others = cluster.others(leader);
@@ -303,7 +303,7 @@ async fn who_waits_is_served_in_turn_after_a_failover() {
 
 /// Waiters are dropped from the queue when their connection closes or their node dies.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_is_gone_is_not_served() {
+async fn disconnected_waiters_are_dropped() {
     let cluster = Arc::new(Cluster::options().start().await.unwrap());
     let leader = cluster.leader().await.unwrap();
     let others = cluster.others(leader);
@@ -356,7 +356,7 @@ async fn wait_queue(cluster: &Cluster, node: u64, count: usize) {
 /// A leader that is cut off cannot reach its peers, but that does not mean they are dead. It must not drop the waiters
 /// at those peers, either during the partition or after it heals.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_that_was_cut_off_gives_up_nobody() {
+async fn a_leader_that_was_cut_off_drops_no_waiters() {
     /// The leader polls its members twice a second and gives a member up after one second. Only waiting longer than
     /// that can show that no waiter is dropped.
     const LONG_ENOUGH: Duration = Duration::from_secs(3);

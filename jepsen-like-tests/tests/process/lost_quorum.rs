@@ -17,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_millis(1000);
 const SLACK: Duration = Duration::from_millis(1000);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn five_nodes_go_on_without_two_refuse_without_three_and_recover() {
+async fn five_nodes_survive_two_failures_refuse_writes_after_three_and_recover() {
     let cluster = Arc::new(Cluster::options().nodes(5).start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::start(&chat, &cluster.ids(), 4, 2);

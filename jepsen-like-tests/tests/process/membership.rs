@@ -22,7 +22,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         chat.history.fault("add", Some(id));
         cluster.add(id).await.unwrap();
         chat.wait_acknowledged(50, SOON).await.unwrap();
-        tell(&chat, &format!("node {id} added"), begun);
+        print_timing(&chat, &format!("node {id} added"), begun);
     }
     eventually("two failures are tolerated", SOON, async || {
         let members = cluster.membership(5).await.map_err(|error| error.to_string())?;
@@ -41,7 +41,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         let via = cluster.others(to)[to as usize % 4];
         assert_eq!(cluster.transfer(via, Some(to)).await.unwrap(), to);
         chat.wait_acknowledged(20, SOON).await.unwrap();
-        tell(&chat, &format!("node {to} leads"), begun);
+        print_timing(&chat, &format!("node {to} leads"), begun);
     }
 
     let leader = cluster.leader().await.unwrap();
@@ -51,7 +51,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
         chat.history.fault("remove", Some(id));
         cluster.remove(id).await.unwrap();
         chat.wait_acknowledged(50, SOON).await.unwrap();
-        tell(&chat, &format!("{what}, node {id}, removed"), begun);
+        print_timing(&chat, &format!("{what}, node {id}, removed"), begun);
     }
     load.stop().await.unwrap();
     let left = cluster.ids();
@@ -80,7 +80,7 @@ async fn a_cluster_grows_to_five_hands_over_and_shrinks_to_three_under_load() {
 }
 
 /// Prints how long a step took. The time is not asserted, because the machine may be busy.
-fn tell(chat: &Chat, what: &str, begun: Instant) {
+fn print_timing(chat: &Chat, what: &str, begun: Instant) {
     println!(
         "{what} after {:?}; at most {:?} without an acknowledgement",
         begun.elapsed(),

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::SOON;
 
 /// Returns each node's client URL and peer address, as reported by the node at `url`.
-async fn places(cluster: &Cluster, url: &str) -> Result<BTreeMap<u64, (String, String)>, String> {
+async fn addresses(cluster: &Cluster, url: &str) -> Result<BTreeMap<u64, (String, String)>, String> {
     let answer = cluster.http().send(url, Call::get("/v1/cluster")).await;
     let listed: Value = answer
         .map_err(|error| error.to_string())?
@@ -27,11 +27,11 @@ async fn places(cluster: &Cluster, url: &str) -> Result<BTreeMap<u64, (String, S
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_that_changed_places_are_found_again() {
+async fn nodes_that_swapped_addresses_are_found_again() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let urls: Vec<String> = cluster.ids().iter().map(|id| cluster.node(*id).url()).collect();
-    let before = places(&cluster, &urls[0]).await.unwrap();
+    let before = addresses(&cluster, &urls[0]).await.unwrap();
     for id in cluster.ids() {
         cluster.terminate(id, SOON).await.unwrap();
     }
@@ -67,7 +67,7 @@ async fn nodes_that_changed_places_are_found_again() {
         .collect();
     for url in &urls {
         eventually("the cluster knows where its nodes are", SOON, async || {
-            let found = places(&cluster, url).await?;
+            let found = addresses(&cluster, url).await?;
             match now.iter().all(|(id, place)| found.get(id) == Some(*place)) {
                 true => Ok(()),
                 false => Err(format!("{found:?}")),

@@ -63,7 +63,7 @@ async fn expect(browser: &Browser, texts: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn web_push_comes_once_through_a_killed_leader() {
+async fn web_push_arrives_once_despite_a_killed_leader() {
     let (cluster, browsers) = start().await;
     let texts = ["sent by the old leader", "茶 for the new one", "after all"];
     let all_have = async |count| {
@@ -90,7 +90,7 @@ async fn web_push_comes_once_through_a_killed_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_feed_on_another_node_keeps_notifications_away_until_that_node_dies() {
+async fn a_feed_on_another_node_suppresses_notifications_until_that_node_dies() {
     let (cluster, [ann, bob]) = start().await;
     let follower = cluster.others(cluster.leader().await.unwrap())[0];
     let (url, call) = (cluster.node(follower).url(), Call::get("/v1/stream").as_user("ann"));

@@ -12,7 +12,7 @@ const RECORD: &str = "/v1/records/offers/tea";
 const TTL_MS: u64 = 16_000;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_failover_in_a_quiet_store_does_not_begin_a_ttl_again() {
+async fn a_failover_in_an_idle_store_does_not_restart_a_ttl() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let old = cluster.leader().await.unwrap();

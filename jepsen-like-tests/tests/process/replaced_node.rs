@@ -30,7 +30,7 @@ async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
         cluster.kill(old).await.unwrap();
         cluster.wipe(old).unwrap();
         cluster.restart(old).unwrap();
-        both_ends_refuse(&cluster, old).await;
+        assert_wiped_node_is_refused(&cluster, old).await;
         chat.wait_acknowledged(50, SOON).await.unwrap();
         chat.history.fault("replace", Some(old));
         cluster.replace(old, &newcomer).await.unwrap();
@@ -49,7 +49,7 @@ async fn emptied_nodes_are_refused_and_new_ones_take_their_places() {
 }
 
 /// Checks that the wiped node logs the mismatch of its store id and exits with an error.
-async fn both_ends_refuse(cluster: &Cluster, wiped: u64) {
+async fn assert_wiped_node_is_refused(cluster: &Cluster, wiped: u64) {
     let log = || cluster.node(wiped).process().log_tail(256 << 10);
     eventually("the wiped node says that it is refused", SOON, async || {
         let told = log();

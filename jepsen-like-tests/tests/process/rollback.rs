@@ -17,7 +17,7 @@ const SENT: usize = 20;
 
 /// A cluster in which node `stale` has a copy of its directory from before the last messages, and node `away` was
 /// stopped before those messages.
-struct Scene {
+struct Scenario {
     cluster: Cluster,
     leader: u64,
     stale: u64,
@@ -27,7 +27,7 @@ struct Scene {
     position: String,
 }
 
-impl Scene {
+impl Scenario {
     /// Sets up the scenario. Only the leader is running afterwards.
     async fn new() -> Self {
         let cluster = Cluster::options().serve_args(&LOG_ARGS).start().await.unwrap();
@@ -101,7 +101,7 @@ impl Scene {
 }
 
 /// Waits until the process exits with code 1. Returns its error message, which is the only line that is not JSON.
-async fn last_words(process: &Process) -> String {
+async fn exit_error(process: &Process) -> String {
     let status = process.wait_end(SOON).await.unwrap();
     let log = process.log_tail(8 << 10);
     assert_eq!(status.code(), Some(1), "{log}");
@@ -110,12 +110,12 @@ async fn last_words(process: &Process) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
-    let scene = Scene::new().await;
-    let Scene {
+    let scenario = Scenario::new().await;
+    let Scenario {
         cluster, leader, stale, ..
-    } = &scene;
-    scene.start_on_copy();
-    let said = last_words(cluster.node(*stale).process()).await;
+    } = &scenario;
+    scenario.start_on_copy();
+    let said = exit_error(cluster.node(*stale).process()).await;
     assert!(
         said.contains("gone back in time") && said.contains("quorate node replace"),
         "{said}"
@@ -137,41 +137,41 @@ async fn an_older_copy_is_refused_for_good_and_the_cluster_says_so() {
     // The node must refuse to start even while no peer that knows of the rollback is running.
     cluster.kill(*leader).await.unwrap();
     cluster.restart(*stale).unwrap();
-    assert_eq!(last_words(cluster.node(*stale).process()).await, said);
+    assert_eq!(exit_error(cluster.node(*stale).process()).await, said);
 
     cluster.restart(*leader).unwrap();
-    scene.assert_nothing_is_lost().await;
+    scenario.assert_nothing_is_lost().await;
     cluster.replace(*stale, &Newcomer::new(4)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_was_restarted_still_knows_what_its_peer_confirmed() {
-    let scene = Scene::new().await;
-    let Scene {
+    let scenario = Scenario::new().await;
+    let Scenario {
         cluster, leader, stale, ..
-    } = &scene;
+    } = &scenario;
     cluster.terminate(*leader, SOON).await.unwrap();
-    scene.start_on_copy();
+    scenario.start_on_copy();
     cluster.restart(*leader).unwrap();
-    let said = last_words(cluster.node(*stale).process()).await;
+    let said = exit_error(cluster.node(*stale).process()).await;
     assert!(
         said.contains(&format!("node {leader} knows that it had synced")),
         "{said}"
     );
-    scene.assert_nothing_is_lost().await;
+    scenario.assert_nothing_is_lost().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
-    let scene = Scene::new().await;
-    let Scene {
+    let scenario = Scenario::new().await;
+    let Scenario {
         cluster, leader, stale, ..
-    } = &scene;
-    scene.lose_the_last_messages().await;
+    } = &scenario;
+    scenario.lose_the_last_messages().await;
 
     cluster.restart(*leader).unwrap();
     let node = cluster.node(*leader);
-    let said = last_words(node.process()).await;
+    let said = exit_error(node.process()).await;
     assert!(
         said.contains("has lost acknowledged writes") && said.contains("quorate recover"),
         "{said}"
@@ -195,15 +195,15 @@ async fn a_node_with_writes_that_the_cluster_lost_stops_and_keeps_them() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
-    let scene = Scene::new().await;
-    let Scene {
+    let scenario = Scenario::new().await;
+    let Scenario {
         cluster,
         leader,
         stale,
         away,
         ..
-    } = &scene;
-    scene.lose_the_last_messages().await;
+    } = &scenario;
+    scenario.lose_the_last_messages().await;
     fill(cluster, *away, "hall", 2 * LOG_BYTES_MAX, 1).await.unwrap();
     // A node keeps its newest 64 entries, however large they are.
     for _ in 0..64 {
@@ -218,7 +218,7 @@ async fn a_snapshot_does_not_overwrite_writes_that_the_cluster_lost() {
     cluster.wait_writable(*away, "hall").await.unwrap();
 
     cluster.restart(*leader).unwrap();
-    let said = last_words(cluster.node(*leader).process()).await;
+    let said = exit_error(cluster.node(*leader).process()).await;
     assert!(said.contains("has lost acknowledged writes"), "{said}");
 }
 
@@ -252,7 +252,7 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
 
     let send = Call::post(messages("hall"), &json!({ "text": "only the original gets this" }));
     cluster.expect(original, send, 201).await.unwrap();
-    assert!(last_words(&clone).await.contains("gone back in time"));
+    assert!(exit_error(&clone).await.contains("gone back in time"));
     let now = cluster.membership(leader).await.unwrap();
     assert_eq!(
         node_of(&now, original).unwrap()["client_url"],
@@ -268,14 +268,14 @@ async fn a_clone_does_not_take_the_place_of_a_node_that_answers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_empty_node_under_a_removed_id_says_so_and_ends() {
+async fn an_empty_node_under_a_removed_id_exits_with_the_reason() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     let node = cluster.node(3);
     cluster.remove(3).await.unwrap();
     std::fs::remove_dir_all(node.data()).unwrap();
     node.process().start().unwrap();
-    let said = last_words(node.process()).await;
+    let said = exit_error(node.process()).await;
     assert!(said.contains("node 3 was removed from the cluster"), "{said}");
 }
 

@@ -21,12 +21,12 @@ const WORDS: usize = 200;
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Room and seq.
-type Place = (String, u64);
+type MessageRef = (String, u64);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
     let cluster = begin(1, &[]).await;
-    let mut lines: Vec<(Place, BTreeSet<String>)> = Vec::new();
+    let mut lines: Vec<(MessageRef, BTreeSet<String>)> = Vec::new();
     for (number, log) in sample_logs::logs(cluster.folder()).iter().enumerate() {
         let room = format!("log-{number}");
         let import = cluster.cli(&["import", "irc", log.to_str().unwrap(), "--room", &room]);
@@ -37,13 +37,13 @@ async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
         }
     }
     let words = lines.iter().flat_map(|(_, words)| words);
-    for word in some_of(
+    for word in sample_words(
         words
             .filter(|word| word.is_ascii() && (1..100).contains(&word.len()))
             .cloned(),
     ) {
         let scanned = lines.iter().filter(|(_, words)| words.contains(&word));
-        let scanned: BTreeSet<Place> = scanned.map(|(place, _)| place.clone()).collect();
+        let scanned: BTreeSet<MessageRef> = scanned.map(|(place, _)| place.clone()).collect();
         assert_eq!(found(&cluster, 1, &word.to_uppercase()).await, scanned, "{word}");
     }
 }
@@ -51,7 +51,7 @@ async fn words_of_chat_logs_are_found_where_a_scan_finds_them() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn chinese_is_found_where_a_scan_finds_it() {
     let cluster = begin(1, &[]).await;
-    let lines = say_chinese(&cluster).await;
+    let lines = send_chinese(&cluster).await;
     // Test equally many words of one, two, three and four characters.
     for length in 1..=4 {
         let mut words = Vec::new();
@@ -61,7 +61,7 @@ async fn chinese_is_found_where_a_scan_finds_it() {
         {
             words.extend(Vec::from_iter(run.chars()).windows(length).map(String::from_iter));
         }
-        for word in &some_of(words)[..WORDS / 4] {
+        for word in &sample_words(words)[..WORDS / 4] {
             assert_eq!(found(&cluster, 1, word).await, scan(&lines, word), "{word}");
         }
     }
@@ -70,7 +70,7 @@ async fn chinese_is_found_where_a_scan_finds_it() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_index_is_kept_over_a_restart_and_built_again_if_it_is_lost() {
     let cluster = begin(3, &[]).await;
-    let mut lines = say_chinese(&cluster).await;
+    let mut lines = send_chinese(&cluster).await;
     for id in cluster.ids() {
         assert_eq!(found(&cluster, id, "龙井").await, scan(&lines, "龙井"));
     }
@@ -172,7 +172,7 @@ async fn begin(nodes: u64, args: &[&str]) -> Cluster {
 }
 
 /// Returns the results of all pages. Retries each page until the node marks it complete.
-async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<Place> {
+async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<MessageRef> {
     let (mut places, mut cursor) = (BTreeSet::new(), String::new());
     loop {
         let path = format!("/v1/search?q={}&limit=500{cursor}", encoded(word));
@@ -196,7 +196,7 @@ async fn found(cluster: &Cluster, id: u64, word: &str) -> BTreeSet<Place> {
 }
 
 /// Returns up to `WORDS` distinct words, the same in each run. The generated logs may have fewer.
-fn some_of(words: impl IntoIterator<Item = String>) -> Vec<String> {
+fn sample_words(words: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut words = Vec::from_iter(BTreeSet::from_iter(words));
     words.shuffle(&mut ChaCha8Rng::seed_from_u64(20));
     words.truncate(WORDS);
@@ -217,14 +217,14 @@ fn plain_words(text: &str) -> BTreeSet<String> {
         .collect()
 }
 
-fn scan(lines: &[String], word: &str) -> BTreeSet<Place> {
+fn scan(lines: &[String], word: &str) -> BTreeSet<MessageRef> {
     let lines = (1..).zip(lines).filter(|(_, line)| line.contains(word));
     lines.map(|(seq, _)| ("hall".to_owned(), seq)).collect()
 }
 
 /// Sends generated Chinese sentences and returns them. Their words share characters, and adjoin with and without
 /// punctuation.
-async fn say_chinese(cluster: &Cluster) -> Vec<String> {
+async fn send_chinese(cluster: &Cluster) -> Vec<String> {
     let parts = [
         "今天|明天上午|昨天晚上|下个星期|天天|周末|春节以前|下班以后",
         "我们|小王|王老师|大学生|他的同学|新来的同事|张三和李四|大家",
@@ -234,8 +234,8 @@ async fn say_chinese(cluster: &Cluster) -> Vec<String> {
         "。|吗?|吧!|了|,哈哈哈|,谢谢|,真的很开心",
     ];
     let parts = parts.map(|part| Vec::from_iter(part.split('|')));
-    let mut dice = ChaCha8Rng::seed_from_u64(8);
-    let mut line = |_| parts.iter().map(|part| *part.choose(&mut dice).unwrap()).collect();
+    let mut rng = ChaCha8Rng::seed_from_u64(8);
+    let mut line = |_| parts.iter().map(|part| *part.choose(&mut rng).unwrap()).collect();
     let lines: Vec<String> = (0..600).map(&mut line).collect();
     let batch: Vec<Value> = lines.iter().map(|text| json!({ "text": text })).collect();
     let send = Call::post(format!("{}/batch", messages("hall")), &json!({ "messages": batch }));

@@ -93,7 +93,7 @@ async fn a_node_that_lost_its_disk_comes_back_under_a_new_id_once_there_is_a_maj
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_with_a_new_id_takes_its_own_again_when_the_others_begin_with_a_backup() {
+async fn a_node_with_a_new_id_returns_to_its_original_id_when_the_cluster_is_restored() {
     let options = Cluster::options().serve_args(&["--replace-if-empty"]);
     let cluster = options.start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();

@@ -26,12 +26,12 @@ const AT_ONCE: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// A cluster with `--auth on`, and the folder that holds the root token file.
-struct Guarded {
+struct AuthCluster {
     cluster: Cluster,
     folder: TempDir,
 }
 
-impl Guarded {
+impl AuthCluster {
     /// Starts a cluster with the public room `hall` and the user ann, who has a password.
     async fn start(args: &[&str]) -> Self {
         let folder = tempfile::tempdir().unwrap();
@@ -70,7 +70,7 @@ impl Guarded {
     }
 
     /// Checks that the node accepts the token for a read and a write.
-    async fn expect_known(&self, node: u64, token: &str) {
+    async fn expect_authenticated(&self, node: u64, token: &str) {
         self.expect(node, by(token, Call::get("/v1/rooms")), 200).await;
         let sent = self.expect(node, by(token, say("hello")), 201).await;
         assert_eq!(sent.json().unwrap()["sender"], "ann", "node {node}");
@@ -127,52 +127,52 @@ fn say(text: &str) -> Call {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_session_is_good_on_every_node_whatever_happens_to_them_until_it_ends() {
-    let guarded = Guarded::start(&["--log-bytes-max", "1048576"]).await;
-    let cluster = &guarded.cluster;
+async fn a_session_is_valid_on_every_node_through_failures_until_it_ends() {
+    let auth = AuthCluster::start(&["--log-bytes-max", "1048576"]).await;
+    let cluster = &auth.cluster;
     for node in cluster.ids() {
-        guarded.expect(node, Call::get("/v1/rooms"), 401).await;
-        guarded.expect(node, say("nobody").as_user("ann"), 401).await;
-        guarded.expect(node, Call::get("/v1/cluster").as_user("ann"), 401).await;
-        guarded.expect(node, Call::get("/metrics"), 200).await;
+        auth.expect(node, Call::get("/v1/rooms"), 401).await;
+        auth.expect(node, say("nobody").as_user("ann"), 401).await;
+        auth.expect(node, Call::get("/v1/cluster").as_user("ann"), 401).await;
+        auth.expect(node, Call::get("/metrics"), 200).await;
     }
-    let token = guarded.sign_in(1, PASSWORD).await;
+    let token = auth.sign_in(1, PASSWORD).await;
     for node in [2, 3, 1] {
-        guarded.expect_known(node, &token).await;
+        auth.expect_authenticated(node, &token).await;
     }
     let snapshot = Call::post("/v1/cluster/snapshot", &json!({}));
-    guarded.expect(2, by(&token, snapshot.clone()), 403).await;
+    auth.expect(2, by(&token, snapshot.clone()), 403).await;
     for node in cluster.ids() {
-        guarded.expect(node, by(ROOT_TOKEN, snapshot.clone()), 202).await;
+        auth.expect(node, by(ROOT_TOKEN, snapshot.clone()), 202).await;
     }
 
     let leader = cluster.leader().await.unwrap();
     cluster.kill(leader).await.unwrap();
     cluster.leader_after(leader).await.unwrap();
     for node in cluster.others(leader) {
-        guarded.expect_known(node, &token).await;
+        auth.expect_authenticated(node, &token).await;
     }
-    let during = guarded.sign_in(cluster.others(leader)[0], PASSWORD).await;
+    let during = auth.sign_in(cluster.others(leader)[0], PASSWORD).await;
     cluster.restart(leader).unwrap();
     cluster.wait_all_ready().await.unwrap();
     for node in cluster.ids() {
-        guarded.expect_known(node, &during).await;
+        auth.expect_authenticated(node, &during).await;
     }
     cluster.kill_together(&cluster.ids()).await.unwrap();
     cluster.start_all().unwrap();
     cluster.wait_all_ready().await.unwrap();
     for node in cluster.ids() {
-        guarded.expect_known(node, &token).await;
+        auth.expect_authenticated(node, &token).await;
     }
 
     // Signing out at one node takes effect on all nodes at once. The other session stays valid.
-    guarded
+    auth
         .expect(3, by(&token, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
         .await;
-    guarded.expect_refused_everywhere(&token).await;
-    guarded.expect_known(2, &during).await;
+    auth.expect_refused_everywhere(&token).await;
+    auth.expect_authenticated(2, &during).await;
     // None of the refused writes was applied.
-    let page = guarded
+    let page = auth
         .expect(
             1,
             by(ROOT_TOKEN, Call::get(format!("{}?limit=500", messages("hall")))),
@@ -190,76 +190,76 @@ async fn a_session_is_good_on_every_node_whatever_happens_to_them_until_it_ends(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn open_streams_end_on_every_node_with_their_session() {
-    let guarded = Guarded::start(&[]).await;
-    let (first, second) = (guarded.sign_in(1, PASSWORD).await, guarded.sign_in(2, PASSWORD).await);
-    let (mut of_first, mut of_second) = (guarded.streams(&first).await, guarded.streams(&second).await);
+    let auth = AuthCluster::start(&[]).await;
+    let (first, second) = (auth.sign_in(1, PASSWORD).await, auth.sign_in(2, PASSWORD).await);
+    let (mut of_first, mut of_second) = (auth.streams(&first).await, auth.streams(&second).await);
 
-    guarded
+    auth
         .expect(2, by(&first, Call::new(Method::DELETE, "/v1/sessions/current")), 204)
         .await;
     for stream in &mut of_first {
         assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "the stream must end without another event");
     }
-    guarded.expect(1, by(&second, say("for those who are left")), 201).await;
+    auth.expect(1, by(&second, say("for those who are left")), 201).await;
     for stream in &mut of_second {
         let event = stream.next_named("message", SOON).await.unwrap().unwrap();
         assert_eq!(event.data["text"], "for those who are left");
     }
 
     // Changing the password ends all sessions except the one that changed it.
-    let third = guarded.sign_in(3, PASSWORD).await;
-    let mut of_third = guarded.streams(&third).await;
+    let third = auth.sign_in(3, PASSWORD).await;
+    let mut of_third = auth.streams(&third).await;
     let patch = Call::new(Method::PATCH, "/v1/users/ann").json(&json!({ "password": "another one" }));
-    guarded.expect(1, by(&third, patch), 200).await;
+    auth.expect(1, by(&third, patch), 200).await;
     for stream in &mut of_second {
         assert_eq!(stream.next(AT_ONCE).await.unwrap(), None, "the stream must end without another event");
     }
-    guarded.expect_refused_everywhere(&second).await;
-    guarded.expect(2, by(&third, say("still here")), 201).await;
+    auth.expect_refused_everywhere(&second).await;
+    auth.expect(2, by(&third, say("still here")), 201).await;
     for stream in &mut of_third {
         let event = stream.next_named("message", SOON).await.unwrap().unwrap();
         assert_eq!(event.data["text"], "still here");
     }
     let old = json!({ "user": "ann", "password": PASSWORD });
-    guarded.expect(1, Call::post("/v1/sessions", &old), 401).await;
-    guarded.sign_in(2, "another one").await;
+    auth.expect(1, Call::post("/v1/sessions", &old), 401).await;
+    auth.sign_in(2, "another one").await;
 }
 
 /// The session expires by the cluster's clock and its streams end, without any request.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_session_expires_by_the_clusters_clock() {
-    let guarded = Guarded::start(&["--session-ttl", "2s"]).await;
-    let token = guarded.sign_in(1, PASSWORD).await;
-    let mut streams = guarded.streams(&token).await;
+    let auth = AuthCluster::start(&["--session-ttl", "2s"]).await;
+    let token = auth.sign_in(1, PASSWORD).await;
+    let mut streams = auth.streams(&token).await;
     for stream in &mut streams {
         while let Some(event) = stream.next(SOON).await.unwrap() {
             assert_eq!(event.name, "bookmark", "only bookmarks may precede the end");
         }
     }
-    guarded.expect_refused_everywhere(&token).await;
+    auth.expect_refused_everywhere(&token).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_command_line_signs_in_and_out() {
-    let guarded = Guarded::start(&[]).await;
+    let auth = AuthCluster::start(&[]).await;
     let create = ["user", "create", "bob", "--password-stdin"];
     assert_eq!(
-        guarded.cli(&create, None, "bob's\n").await.code,
+        auth.cli(&create, None, "bob's\n").await.code,
         Some(1),
         "without a token"
     );
-    let created = guarded.cli(&create, Some(ROOT_TOKEN), "bob's\n").await;
+    let created = auth.cli(&create, Some(ROOT_TOKEN), "bob's\n").await;
     assert_eq!(created.code, Some(0), "{created:?}");
-    assert!(guarded.folder.path().join("root-token").exists());
+    assert!(auth.folder.path().join("root-token").exists());
 
-    let wrong = guarded.cli(&["login", "bob"], None, "alice's\n").await;
+    let wrong = auth.cli(&["login", "bob"], None, "alice's\n").await;
     assert_eq!((wrong.code, wrong.stdout.as_str()), (Some(1), ""), "{wrong:?}");
     assert!(!wrong.stderr.contains("alice's"), "{wrong:?}");
-    assert_eq!(guarded.cli(&["login", "bob"], None, "").await.code, Some(2));
+    assert_eq!(auth.cli(&["login", "bob"], None, "").await.code, Some(2));
     // An invalid token in the environment does not prevent a login.
     let stale = format!("qst_{}", "0".repeat(64));
     let signed_in = eventually("bob is signed in", SOON, async || {
-        let output = guarded
+        let output = auth
             .cli(&["login", "bob", "--device", "test"], Some(&stale), "bob's\n")
             .await;
         if output.code == Some(0) {
@@ -271,35 +271,35 @@ async fn the_command_line_signs_in_and_out() {
     let token = signed_in.await.unwrap().stdout.trim_end().to_owned();
     assert!(token.starts_with("qst_") && !token.contains('\n'), "{token}");
 
-    let sent = guarded
+    let sent = auth
         .cli(&["send", "hall", "hello", "--output", "json"], Some(&token), "")
         .await;
     assert_eq!(sent.code, Some(0), "{sent:?}");
-    let status = guarded.cli(&["status"], Some(&token), "").await;
+    let status = auth.cli(&["status"], Some(&token), "").await;
     assert_eq!(status.code, Some(0), "{status:?}");
-    let transfer = guarded.cli(&["node", "transfer"], Some(&token), "").await;
+    let transfer = auth.cli(&["node", "transfer"], Some(&token), "").await;
     assert_eq!(transfer.code, Some(1), "{transfer:?}");
-    let transfer = guarded.cli(&["node", "transfer"], Some(ROOT_TOKEN), "").await;
+    let transfer = auth.cli(&["node", "transfer"], Some(ROOT_TOKEN), "").await;
     assert_eq!(transfer.code, Some(0), "{transfer:?}");
 
-    assert_eq!(guarded.cli(&["logout"], None, "").await.code, Some(2));
-    let out = guarded.cli(&["logout"], Some(&token), "").await;
+    assert_eq!(auth.cli(&["logout"], None, "").await.code, Some(2));
+    let out = auth.cli(&["logout"], Some(&token), "").await;
     assert_eq!((out.code, out.stdout.as_str()), (Some(0), "signed out\n"), "{out:?}");
     assert_eq!(
-        guarded.cli(&["send", "hall", "again"], Some(&token), "").await.code,
+        auth.cli(&["send", "hall", "again"], Some(&token), "").await.code,
         Some(1)
     );
-    assert_eq!(guarded.cli(&["logout"], Some(&token), "").await.code, Some(1));
+    assert_eq!(auth.cli(&["logout"], Some(&token), "").await.code, Some(1));
 }
 
 /// The new node authenticates its join request with the root token, which every node has.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_joins_a_cluster_that_enforces_accounts() {
-    let guarded = Guarded::start(&[]).await;
-    let token = guarded.sign_in(1, PASSWORD).await;
-    guarded.cluster.start_new(&Newcomer::new(4)).await.unwrap();
+    let auth = AuthCluster::start(&[]).await;
+    let token = auth.sign_in(1, PASSWORD).await;
+    auth.cluster.start_new(&Newcomer::new(4)).await.unwrap();
     eventually("the new node votes", JOIN_TIMEOUT, async || {
-        let answer = guarded.cluster.send(1, by(ROOT_TOKEN, Call::get("/v1/cluster"))).await;
+        let answer = auth.cluster.send(1, by(ROOT_TOKEN, Call::get("/v1/cluster"))).await;
         let members = answer
             .map_err(|error| error.to_string())?
             .json()
@@ -311,17 +311,17 @@ async fn a_node_joins_a_cluster_that_enforces_accounts() {
     })
     .await
     .unwrap();
-    guarded.cluster.wait_ready(&[4]).await.unwrap();
-    guarded.expect_known(4, &token).await;
+    auth.cluster.wait_ready(&[4]).await.unwrap();
+    auth.expect_authenticated(4, &token).await;
 }
 
 /// Without authentication, anyone who reaches a node is its administrator. So the node refuses to listen on a public
 /// address.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_without_accounts_or_without_roots_token_does_not_open_its_door() {
+async fn a_node_refuses_a_public_address_without_accounts_or_a_root_token() {
     // The cluster only provides the binary and a folder. The node under test is not part of it.
-    let guarded = Guarded::start(&[]).await;
-    let data = guarded.folder.path().join("node");
+    let auth = AuthCluster::start(&[]).await;
+    let data = auth.folder.path().join("node");
     let serve = |more: &[&str]| {
         let (addr, v) = ("0.0.0.0:0", "1=127.0.0.1:1=http://127.0.0.1:2");
         let data = data.to_str().unwrap();
@@ -337,7 +337,7 @@ async fn a_node_without_accounts_or_without_roots_token_does_not_open_its_door()
             v,
         ];
         let more = [&args, ["--peer-addr", "127.0.0.1:0"].as_slice(), more].concat();
-        run(guarded.cluster.bare_cli(&more), COMMAND_TIMEOUT)
+        run(auth.cluster.bare_cli(&more), COMMAND_TIMEOUT)
     };
     let open = serve(&[]).await.unwrap();
     assert_eq!(open.code, Some(2), "{open:?}");

@@ -64,7 +64,7 @@ impl Reader {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_goes_from_node_to_node_while_the_leader_dies() {
+async fn a_stream_resumes_on_other_nodes_while_the_leader_dies() {
     let cluster = Arc::new(Cluster::options().start().await.unwrap());
     let chat = Chat::begin(cluster.clone(), &["hall"]).await.unwrap();
     let load = Load::start(&chat, &cluster.ids(), 2, 0);
@@ -195,7 +195,7 @@ async fn a_stream_resumes_after_any_message_on_any_node() {
 
 /// An idle stream sends bookmarks, and a client can resume from them.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bookmark_is_a_place_to_resume_from() {
+async fn a_stream_resumes_from_a_bookmark() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let mut stream = open(&cluster, 1, Call::get(PATH)).await;

@@ -199,7 +199,7 @@ async fn a_running_cluster_changes_to_tls_node_by_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_with_anothers_certificate_is_refused_and_one_whose_files_hang_still_ends() {
+async fn a_wrong_certificate_is_refused_and_a_hanging_certificate_file_does_not_block_exit() {
     let cluster = Arc::new(Cluster::options().tls(true).start().await.unwrap());
     let own = cluster.folder().join("certs");
     let others = certificates(&cluster, "another-cluster").await;

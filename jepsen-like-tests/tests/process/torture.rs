@@ -68,10 +68,10 @@ impl Fault for Simple {
         }
     }
 
-    async fn begin(&self, cluster: &Arc<Cluster>, dice: &mut ChaCha8Rng) -> Result<Option<Begun>> {
+    async fn begin(&self, cluster: &Arc<Cluster>, rng: &mut ChaCha8Rng) -> Result<Option<Begun>> {
         let simple = *self;
         let ids = cluster.ids();
-        let node = ids[dice.random_range(0..ids.len())];
+        let node = ids[rng.random_range(0..ids.len())];
         match simple {
             Self::Kill => Self::kill(cluster, node).await?,
             Self::Pause => cluster.pause(node)?,
@@ -239,13 +239,13 @@ impl Workload for Doomed {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(Finds)]
+        vec![Box::new(AlwaysViolated)]
     }
 }
 
-struct Finds;
+struct AlwaysViolated;
 
-impl Checker for Finds {
+impl Checker for AlwaysViolated {
     fn name(&self) -> &'static str {
         "finds"
     }
@@ -273,7 +273,7 @@ async fn a_violation_or_a_broken_contract_fails_a_run_that_was_stopped_early() {
     let history = folder.path().join("history.jsonl");
     let running = async { run::run(&settings, parts(workloads, &[]).await, stopped).await };
     let stopping = async {
-        at_work(&history).await;
+        wait_for_traffic(&history).await;
         stop.send_replace(true);
     };
     let (outcome, ()) = tokio::join!(running, stopping);
@@ -325,7 +325,7 @@ async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
     let running = command.process_group(0).spawn().unwrap();
     let group = Pid::from_raw(i32::try_from(running.id().unwrap()).unwrap());
     let history = folder.path().join("history.jsonl");
-    at_work(&history).await;
+    wait_for_traffic(&history).await;
     killpg(group, Signal::SIGINT).unwrap();
     let output = cli::finish(running, crate::SOON * 3).await.unwrap();
     assert_eq!(output.code, Some(3), "{}{}", output.stdout, output.stderr);
@@ -339,7 +339,7 @@ async fn ctrl_c_ends_a_run_early_and_it_is_judged() {
 }
 
 /// Waits until clients have written something.
-async fn at_work(history: &Path) {
+async fn wait_for_traffic(history: &Path) {
     quorate_torture::wait::eventually("clients are at work", crate::SOON, async || {
         match std::fs::metadata(history).map_or(0, |file| file.len()) {
             0..100_000 => Err("the history is short"),
@@ -351,7 +351,7 @@ async fn at_work(history: &Path) {
 }
 
 #[tokio::test]
-async fn what_makes_no_sense_is_a_usage_error() {
+async fn invalid_arguments_are_a_usage_error() {
     let folder = tempfile::tempdir().unwrap();
     let out = path(folder.path());
     for args in [
@@ -372,7 +372,7 @@ async fn what_makes_no_sense_is_a_usage_error() {
 }
 
 #[tokio::test]
-async fn a_history_that_says_nothing_or_cannot_be_read_is_inconclusive() {
+async fn an_empty_or_unreadable_history_is_inconclusive() {
     let folder = tempfile::tempdir().unwrap();
     let file = |name: &str, text: &str| {
         let file = folder.path().join(name);
@@ -392,7 +392,7 @@ async fn a_history_that_says_nothing_or_cannot_be_read_is_inconclusive() {
 }
 
 #[tokio::test]
-async fn help_and_lists_name_what_there_is() {
+async fn help_and_list_name_the_flags_and_workloads() {
     let help = torture(&["run", "--help"]).await;
     assert_eq!(help.code, Some(0));
     for flag in [

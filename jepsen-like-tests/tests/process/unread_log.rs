@@ -15,7 +15,7 @@ use quorate_torture::wait::eventually;
 use crate::SOON;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leader_serves_on_while_nobody_reads_what_it_logs() {
+async fn a_leader_keeps_serving_while_its_log_is_not_read() {
     let verbose = ["--log-filter", "debug"];
     let cluster = Cluster::options().serve_args(&verbose).start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
@@ -42,7 +42,7 @@ async fn a_leader_serves_on_while_nobody_reads_what_it_logs() {
     // Once the pipe is read again, the log reports the dropped lines.
     let mut lines = Vec::new();
     eventually("the gap is reported", SOON, async || {
-        read_what_there_is(&mut pipe, &mut lines);
+        read_available(&mut pipe, &mut lines);
         let told = String::from_utf8_lossy(&lines).contains("log lines were dropped");
         ensure!(told, "{} bytes do not say so", lines.len());
         Ok(())
@@ -61,7 +61,7 @@ async fn a_leader_serves_on_while_nobody_reads_what_it_logs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_cannot_go_on_ends_though_nobody_reads_why() {
+async fn a_failing_node_exits_even_if_its_log_is_not_read() {
     let cluster = Cluster::options().start().await.unwrap();
     let unread = 1;
     cluster.terminate(unread, SOON).await.unwrap();
@@ -76,7 +76,7 @@ async fn a_node_that_cannot_go_on_ends_though_nobody_reads_why() {
 }
 
 /// Reads until the pipe is empty. End-of-file never comes, because the test has the pipe open for writing too.
-fn read_what_there_is(pipe: &mut File, lines: &mut Vec<u8>) {
+fn read_available(pipe: &mut File, lines: &mut Vec<u8>) {
     let end = pipe.read_to_end(lines).unwrap_err();
     assert_eq!(end.kind(), ErrorKind::WouldBlock);
 }

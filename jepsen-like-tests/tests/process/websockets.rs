@@ -51,7 +51,7 @@ impl Client {
             match open(&self.cluster, node).await {
                 Ok(stream) => {
                     patience = Patience::new("a socket opens", SOON);
-                    self.use_up(stream, &mut left, &mut seen).await?;
+                    self.send_remaining(stream, &mut left, &mut seen).await?;
                 }
                 // Skip a dead node.
                 Err(error) => patience.again(error).await?,
@@ -61,7 +61,7 @@ impl Client {
     }
 
     /// Sends the remaining messages until all are acknowledged or the connection is lost.
-    async fn use_up(
+    async fn send_remaining(
         &self,
         mut stream: WebSocketStream<TcpStream>,
         left: &mut BTreeSet<usize>,
@@ -178,7 +178,7 @@ async fn a_killed_leader_loses_and_doubles_nothing_and_the_other_sockets_stay() 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_terminated_node_answers_what_it_was_asked_and_says_goodbye() {
+async fn a_terminated_node_responds_to_pending_sends_and_closes_the_socket() {
     let cluster = Cluster::options().start().await.unwrap();
     cluster.create_room(1, "hall").await.unwrap();
     let node = cluster.others(cluster.leader().await.unwrap())[0];
@@ -189,7 +189,7 @@ async fn a_terminated_node_answers_what_it_was_asked_and_says_goodbye() {
     }
     stream.flush().await.unwrap();
     let mut answers = 0;
-    let hear = async {
+    let receive = async {
         loop {
             match stream.next().await {
                 Some(Ok(Message::Text(_))) => answers += 1,
@@ -199,7 +199,7 @@ async fn a_terminated_node_answers_what_it_was_asked_and_says_goodbye() {
             }
         }
     };
-    let (status, code) = tokio::join!(cluster.terminate(node, SOON), tokio::time::timeout(SOON, hear));
+    let (status, code) = tokio::join!(cluster.terminate(node, SOON), tokio::time::timeout(SOON, receive));
     assert_eq!(status.unwrap().code(), Some(0));
     assert_eq!(code.unwrap(), 1001);
     // The node applied no send without responding to it. Frames that it never read were not applied.

@@ -79,7 +79,7 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
     let faults: u64 = std::env::var("QUORATE_TEST_FAULTS").map_or(FAULTS, |text| text.parse().unwrap());
     let faults = Box::pin(async {
         for fault in 0..faults {
-            wait_ends(&history, 50).await?;
+            wait_for_completions(&history, 50).await?;
             let leader = cluster.leader().await?;
             let is_kill = fault % 2 == 0;
             if is_kill {
@@ -90,7 +90,7 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
                 history.fault("pause", Some(leader));
             }
             cluster.leader_after(leader).await?;
-            wait_ends(&history, 50).await?;
+            wait_for_completions(&history, 50).await?;
             if is_kill {
                 cluster.restart(leader)?;
             } else {
@@ -138,7 +138,7 @@ async fn run(workload: &dyn Workload, enough: impl Fn(&[Event]) -> bool) -> Resu
 }
 
 /// Waits until about `more` further operations have completed. Each operation records two events.
-async fn wait_ends(history: &History, more: usize) -> Result<()> {
+async fn wait_for_completions(history: &History, more: usize) -> Result<()> {
     let goal = history.events().len() + 2 * more;
     eventually("operations end", SOON, async || match history.events().len() {
         now if now >= goal => Ok(()),
@@ -157,23 +157,23 @@ async fn registers_are_linearizable_while_leaders_die() {
     }
     assert!(run.judgement("windows").counts["windows"] > 0);
     run.assert_found(&[&RegisterChecker, &Windows], |events| {
-        go_back(events, register::READ, false)
+        make_read_stale(events, register::READ, false)
     });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn sessions_go_forward_on_every_node_while_leaders_die() {
+async fn sessions_never_read_older_state_while_leaders_die() {
     let run = run(&Sessions, |_| true).await.unwrap();
     run.assert_no_violations();
     let judgement = run.judgement("sessions");
     for what in ["reads", "acknowledged writes", "hops to another node"] {
         assert!(judgement.counts[what] >= 50, "{what}: {judgement:?}");
     }
-    run.assert_found(&[&SessionChecker], |events| go_back(events, sessions::READ, true));
+    run.assert_found(&[&SessionChecker], |events| make_read_stale(events, sessions::READ, true));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn streams_go_on_where_they_were_cut_while_leaders_die() {
+async fn streams_resume_where_they_were_cut_while_leaders_die() {
     let run = run(&Streams, |events| count(events, streams::READ) >= 60)
         .await
         .unwrap();
@@ -199,7 +199,7 @@ async fn streams_go_on_where_they_were_cut_while_leaders_die() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn feeds_tell_what_the_rooms_show_while_leaders_die() {
+async fn feeds_match_the_rooms_while_leaders_die() {
     let enough = |events: &[Event]| count(events, feeds::READ) >= 100 && count(events, feeds::BAN) >= 3;
     let run = run(&Feeds::default(), enough).await.unwrap();
     run.assert_no_violations();
@@ -333,7 +333,7 @@ fn first_and_last(events: &[Event], f: &str) -> (usize, usize) {
 
 /// Makes a late read return the result of an earlier read of the same key. If `same_client` is set, both reads belong
 /// to one client, and their results are swapped.
-fn go_back(events: &mut [Event], f: &str, same_client: bool) {
+fn make_read_stale(events: &mut [Event], f: &str, same_client: bool) {
     let reads: Vec<Event> = done(events, f).map(|event| event.clone()).collect();
     let is_like = |a: &Event, b: &Event| a.key == b.key && (!same_client || a.process == b.process);
     let pairs = reads

@@ -18,14 +18,14 @@ use crate::CLUSTER_VERSION;
 
 /// The unit that the load balancer distributes among the nodes.
 #[derive(Debug, Clone, Copy)]
-enum Turns {
+enum Balancing {
     Requests,
     Connections,
 }
 
 /// Starts a load balancer and returns its URL. It rewrites the nodes' URLs in `/v1/cluster` to a scheme that the
 /// command does not use, so that the command cannot bypass it.
-async fn balancer(cluster: &Cluster, turns: Turns) -> String {
+async fn balancer(cluster: &Cluster, balancing: Balancing) -> String {
     let nodes: Arc<Vec<String>> = Arc::new(cluster.ids().into_iter().map(|id| cluster.node(id).url()).collect());
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -36,9 +36,9 @@ async fn balancer(cluster: &Cluster, turns: Turns) -> String {
             let (socket, _) = listener.accept().await.unwrap();
             let (nodes, http, requests) = (nodes.clone(), http.clone(), requests.clone());
             let answer = service_fn(move |request: Request<Incoming>| {
-                let turn = match turns {
-                    Turns::Requests => requests.fetch_add(1, Ordering::Relaxed),
-                    Turns::Connections => connection,
+                let turn = match balancing {
+                    Balancing::Requests => requests.fetch_add(1, Ordering::Relaxed),
+                    Balancing::Connections => connection,
                 };
                 let url = format!("{}{}", nodes[turn % nodes.len()], request.uri());
                 let sent = http.request(request.method().clone(), url);
@@ -71,9 +71,9 @@ async fn backups_and_snapshots_reach_their_node() {
     let cluster = Cluster::options().tls(false).start().await.unwrap();
     cluster.wait_version(CLUSTER_VERSION).await.unwrap();
     cluster.create_room(1, "porch").await.unwrap();
-    for turns in [Turns::Requests, Turns::Connections] {
-        let url = balancer(&cluster, turns).await;
-        let place = cluster.folder().join(format!("{turns:?}"));
+    for balancing in [Balancing::Requests, Balancing::Connections] {
+        let url = balancer(&cluster, balancing).await;
+        let place = cluster.folder().join(format!("{balancing:?}"));
         for words in [
             &["backup", "create", text(&place)][..],
             &["backup", "verify", text(&place)],
@@ -82,7 +82,7 @@ async fn backups_and_snapshots_reach_their_node() {
         ] {
             let command = cluster.bare_cli(&[words, &["--endpoints", &url]].concat());
             let output = cli::run(command, RUN_TIMEOUT).await.unwrap();
-            assert_eq!(output.code, Some(0), "{turns:?}, {words:?}: {output:?}");
+            assert_eq!(output.code, Some(0), "{balancing:?}, {words:?}: {output:?}");
         }
     }
 }

@@ -11,7 +11,7 @@ use super::{RUN_TIMEOUT, lock_token, quorate, text};
 use crate::CLUSTER_VERSION;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_other_clocks_date_the_backup_of_a_node_with_a_wrong_one() {
+async fn a_backup_from_a_node_with_a_wrong_clock_has_the_right_time() {
     let Some(clock) = WrongClock::off_by("+40d") else {
         return println!("SKIPPED backup::clocks: libfaketime is not installed (Debian: faketime)");
     };

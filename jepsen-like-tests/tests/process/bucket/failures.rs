@@ -40,7 +40,7 @@ async fn an_archived_backup_stays_and_hides_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_busy_store_is_waited_for_but_not_once_for_each_backup() {
+async fn a_busy_store_is_retried_but_not_for_each_backup() {
     let (cluster, store) = start().await;
     let failures = Mutex::new(vec![
         Handling::Raw(400, "<Error><Code>RequestTimeout</Code></Error>"),
@@ -90,7 +90,7 @@ async fn stray_keys_and_white_space_do_no_harm_and_a_web_page_is_no_listing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_folder_marker_goes_with_its_backup() {
+async fn a_folder_marker_is_deleted_with_its_backup() {
     let (cluster, store) = start().await;
     let first = name(&store.quorate(&cluster, &CREATE, 0).await.stdout);
     let folder = store.root.join("backups/chat").join(&first);

@@ -65,10 +65,10 @@ fn worst_calls() -> Vec<(Call, u16)> {
 /// longer time-outs, to tolerate a busy machine.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_worst_bodies_cost_no_election_and_little_memory() {
-    let patient = ["--election-timeout-min-ms", "3000", "--election-timeout-max-ms", "4000"];
+    let long_timeouts = ["--election-timeout-min-ms", "3000", "--election-timeout-max-ms", "4000"];
     let (flags, duration) = match is_long_run() {
         true => (&[][..], Duration::from_secs(60)),
-        false => (&patient[..], Duration::ZERO),
+        false => (&long_timeouts[..], Duration::ZERO),
     };
     let calls = worst_calls();
     let cluster = Cluster::options().serve_args(flags).start().await.unwrap();
